@@ -175,6 +175,15 @@ impl KnownKeys {
         let bad = bad_positions(batch.len(), |range| batch.holds(range, &mut weights));
         if bad.is_empty() { Ok(()) } else { Err(bad) }
     }
+
+    /// Whether [`Self::verify_batch`] refuses none. It does not look for those that are false, so that they cost no more than others.
+    pub fn all_hold(
+        &self,
+        items: &[(IdentityKey, DomainTag, &[u8], IdentitySignature)],
+        rng: &mut impl CryptoRng,
+    ) -> bool {
+        items.is_empty() || Batch::new(items, self).holds(0..items.len(), rng)
+    }
 }
 
 fn tagged(tag: DomainTag, message: &[u8]) -> Vec<u8> {

@@ -9,7 +9,9 @@ use crate::duties::epochs::changes_of_peers;
 use crate::market::MarketBlock;
 use crate::peers::Content;
 use crate::rules::Rules;
-use crate::signatures::{GROUP_SIGNED_MAX, are_signed_by, is_signed_by, owner_of, until_false};
+use crate::signatures::{
+    GROUP_SIGNED_MAX, are_all_signed_by, are_signed_by, is_signed_by, owner_of, until_false,
+};
 use crate::state::Snapshot;
 
 /// A block's transactions, decoded and with their signatures verified where the owner was known.
@@ -112,6 +114,43 @@ impl PreparedBlock {
     #[must_use]
     pub fn new(block: &Block, snapshot: &Snapshot) -> Self {
         Self::with(block, snapshot, verify)
+    }
+
+    /// [`PreparedBlock::new`] of each block, with one check for all signatures of transfers: each of a thousand costs far less than
+    /// each of a dozen. If one is false, that check was in vain.
+    #[must_use]
+    pub fn together(blocks: &[&Block], snapshot: &Snapshot) -> Vec<Self> {
+        let unverified = |block: &&Block| Self::with(block, snapshot, |_, _| ());
+        let mut prepared: Vec<Self> = blocks.iter().map(unverified).collect();
+        let all = prepared.iter_mut().flat_map(Self::items);
+        let (known, verdicts) = signers(all, snapshot);
+        if are_all_signed_by(&known, snapshot.rules().known_keys()) {
+            for (verified, (_, owner)) in verdicts.into_iter().zip(known) {
+                *verified = Some(Verdict { owner, valid: true });
+            }
+        } else {
+            for block in &mut prepared {
+                verify(block.items(), snapshot);
+            }
+        }
+        prepared
+    }
+
+    /// Whether the signature of a transfer was found false. No honest member makes such a block.
+    #[must_use]
+    pub fn has_false_signature(&self) -> bool {
+        let Payload::Transactions(items) = &self.payload else {
+            return false;
+        };
+        let mut verdicts = items.iter().flatten().filter_map(|formed| formed.verified);
+        verdicts.any(|verdict| !verdict.valid)
+    }
+
+    fn items(&mut self) -> &mut [Item] {
+        match &mut self.payload {
+            Payload::Transactions(items) => items,
+            Payload::Operations(_) => &mut [],
+        }
     }
 
     /// Prepares a block of transfers that this validator made of transactions that it had [authenticated](crate::Authenticated)
@@ -241,20 +280,24 @@ fn look_into(items: &mut [Item], snapshot: &Snapshot) -> usize {
     items.len()
 }
 
+/// A transaction, and the key that must have signed it.
+type Claim<'a> = (&'a SignedTransaction, IdentityKey);
+
+/// Transactions whose signers are known, and where the verdict on each belongs.
+fn signers<'a>(
+    items: impl Iterator<Item = &'a mut Item>,
+    snapshot: &Snapshot,
+) -> (Vec<Claim<'a>>, Vec<&'a mut Option<Verdict>>) {
+    let known = items.flatten().filter_map(|formed| {
+        let owner = signer_of(snapshot, &formed.signed)?;
+        Some(((&formed.signed, owner), &mut formed.verified))
+    });
+    known.unzip()
+}
+
 /// Verifies signatures; from rules 2 on, up to the first that is false.
 pub(crate) fn verify(items: &mut [Item], snapshot: &Snapshot) {
-    let mut known = Vec::new();
-    let mut verdicts = Vec::new();
-    for formed in items.iter_mut().flatten() {
-        let Formed {
-            signed, verified, ..
-        } = formed;
-        let signed = &*signed;
-        if let Some(owner) = signer_of(snapshot, signed) {
-            known.push((signed, owner));
-            verdicts.push(verified);
-        }
-    }
+    let (known, verdicts) = signers(items.iter_mut(), snapshot);
     let are_signed = |items: &[_]| are_signed_by(items, snapshot.rules().known_keys());
     let valid = if snapshot.rules_number() < RulesNumber(2) {
         are_signed(&known)

@@ -76,29 +76,48 @@ pub(crate) fn are_signed_by(
     verdicts
 }
 
+/// Whether [`are_signed_by`] finds all signed. One check, however many are false.
+pub(crate) fn are_all_signed_by(
+    items: &[(&SignedTransaction, IdentityKey)],
+    known: &KnownKeys,
+) -> bool {
+    let ids: Vec<_> = items.iter().map(|(signed, _)| signed.id().0).collect();
+    let batch = items.iter().zip(&ids).map(|((signed, owner), id)| {
+        Some((
+            *owner,
+            DomainTag::TransactionSignature,
+            id.as_slice(),
+            signature(signed)?,
+        ))
+    });
+    let batch: Option<Vec<_>> = batch.collect();
+    batch.is_some_and(|batch| known.all_hold(&batch, &mut weights(&batch)))
+}
+
 /// Whether each message was signed by its key.
-///
-/// A batch is a random linear combination. Its weights must not be known before the signatures are, or signatures could
-/// be made that are wrong one by one and cancel out together; and they need not be fresh, only unpredictable. So they
-/// come from a hash of all keys, messages and signatures, and this stays a function of the batch.
 pub(crate) fn are_valid(
     batch: &[(IdentityKey, DomainTag, &[u8], IdentitySignature)],
     known: &KnownKeys,
 ) -> Vec<bool> {
-    let mut weights = Blake3::new(DomainTag::BatchWeights);
-    for (key, _, message, signature) in batch {
-        weights.update(key);
-        weights.update(message);
-        weights.update(signature);
-    }
     let mut verdicts = vec![true; batch.len()];
-    let mut rng = ChaCha20Rng::from_seed(weights.finish());
-    if let Err(bad) = known.verify_batch(batch, &mut rng) {
+    if let Err(bad) = known.verify_batch(batch, &mut weights(batch)) {
         for position in bad {
             verdicts[position] = false;
         }
     }
     verdicts
+}
+
+/// A batch is a random linear combination. Its weights must not be known before the signatures are, or signatures could
+/// be made that are wrong one by one and cancel out together; and they need not be fresh, only unpredictable. So they
+/// come from a hash of all keys, messages and signatures, and a verdict stays a function of the batch.
+fn weights(batch: &[(IdentityKey, DomainTag, &[u8], IdentitySignature)]) -> ChaCha20Rng {
+    // In one piece, of which several parts are hashed at once.
+    let parts = batch
+        .iter()
+        .flat_map(|(key, _, message, signature)| [key.as_ref(), *message, signature.as_ref()]);
+    let bytes = parts.collect::<Vec<&[u8]>>().concat();
+    ChaCha20Rng::from_seed(Blake3::of(DomainTag::BatchWeights, &bytes))
 }
 
 fn signature(signed: &SignedTransaction) -> Option<IdentitySignature> {

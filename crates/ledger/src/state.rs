@@ -145,6 +145,8 @@ impl Entry {
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     rules: Arc<Rules>,
+    /// As the tree has it; asked for with every transaction.
+    rules_number: RulesNumber,
     height: Height,
     tree: StateTree<Entry>,
     history: Arc<Peaks>,
@@ -152,14 +154,19 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    pub(crate) const fn new(
+    pub(crate) fn new(
         rules: Arc<Rules>,
         height: Height,
         history: Arc<Peaks>,
         tree: StateTree<Entry>,
     ) -> Self {
+        let rules_number = match tree.get(&StateKey::Rules.hash()).map(|entry| &entry.value) {
+            Some(Value::Rules(number)) => *number,
+            _ => RulesNumber::FIRST,
+        };
         Self {
             rules,
+            rules_number,
             height,
             tree,
             history,
@@ -242,15 +249,8 @@ impl Snapshot {
 
     /// The number of the rules that the next commit is executed under.
     #[must_use]
-    pub fn rules_number(&self) -> RulesNumber {
-        match self
-            .tree
-            .get(&StateKey::Rules.hash())
-            .map(|entry| &entry.value)
-        {
-            Some(Value::Rules(number)) => *number,
-            _ => RulesNumber::FIRST,
-        }
+    pub const fn rules_number(&self) -> RulesNumber {
+        self.rules_number
     }
 
     /// The sitting committee, and who of it consents to another.

@@ -251,11 +251,7 @@ impl StateKey {
     /// The leaf's place in the tree: BLAKE3 over kind and id.
     #[must_use]
     pub fn hash(&self) -> Hash32 {
-        Hash32(
-            Blake3::new(DomainTag::StateKey)
-                .chain(self.to_bytes())
-                .finish(),
-        )
+        Hash32(Blake3::of(DomainTag::StateKey, &self.to_bytes()))
     }
 }
 

@@ -67,7 +67,8 @@ pub trait Encode {
 
     /// The canonical encoding.
     fn to_bytes(&self) -> Vec<u8> {
-        let mut out = Vec::new();
+        // Spares the first steps of growing.
+        let mut out = Vec::with_capacity(64);
         self.encode(&mut out);
         out
     }

@@ -21,6 +21,18 @@ impl Blake3 {
         Self(hasher)
     }
 
+    /// The hash of bytes that are all at hand, and no secret. Short ones need no hasher, which has 2 KB to be moved about.
+    #[must_use]
+    pub fn of(tag: DomainTag, bytes: &[u8]) -> [u8; 32] {
+        let (mut short, start) = ([0; 256], tag.bytes().len());
+        let Some(tagged) = short.get_mut(..start.saturating_add(bytes.len())) else {
+            return Self::new(tag).chain(bytes).finish();
+        };
+        tagged[..start].copy_from_slice(tag.bytes());
+        tagged[start..].copy_from_slice(bytes);
+        *blake3::hash(tagged).as_bytes()
+    }
+
     /// Adds bytes.
     #[must_use]
     pub fn chain(mut self, bytes: impl AsRef<[u8]>) -> Self {

@@ -28,7 +28,7 @@ impl SparseLeaf {
     /// The leaf for `value` under `key_hash`.
     #[must_use]
     pub fn new(key_hash: Hash32, value: &[u8]) -> Self {
-        let value_hash = Hash32(Blake3::new(DomainTag::StateValue).chain(value).finish());
+        let value_hash = Hash32(Blake3::of(DomainTag::StateValue, value));
         Self {
             key_hash,
             value_hash,

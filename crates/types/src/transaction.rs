@@ -331,8 +331,7 @@ impl TransactionId {
     /// its tag.
     #[must_use]
     pub fn of_bytes(unsigned: &[u8]) -> Self {
-        let hash = Blake3::new(DomainTag::TransactionId).chain(unsigned);
-        Self(hash.finish())
+        Self(Blake3::of(DomainTag::TransactionId, unsigned))
     }
 }
 

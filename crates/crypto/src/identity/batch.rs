@@ -65,7 +65,7 @@ impl<'a> Batch<'a> {
     }
 
     /// Whether all signatures of a range hold.
-    pub(super) fn holds(&self, range: Range<usize>, weights: &mut impl Rng) -> bool {
+    pub(super) fn holds(&self, range: Range<usize>, weights: &mut dyn Rng) -> bool {
         let claims: Option<Vec<&Claim>> = self.claims[range].iter().map(Option::as_ref).collect();
         match claims.as_deref() {
             None => false,
@@ -98,7 +98,7 @@ impl<'a> Batch<'a> {
         (sum - claim.nonce).mul_by_cofactor().is_identity()
     }
 
-    fn hold_together(&self, claims: &[&Claim], weights: &mut impl Rng) -> bool {
+    fn hold_together(&self, claims: &[&Claim], weights: &mut dyn Rng) -> bool {
         // Signatures under one key add to one coefficient.
         let mut for_keys = vec![Scalar::ZERO; self.keys.len()];
         let mut for_base = Scalar::ZERO;

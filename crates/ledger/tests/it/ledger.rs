@@ -487,6 +487,41 @@ fn signatures_that_admission_has_verified_are_not_verified_again() {
 }
 
 #[test]
+fn blocks_that_are_checked_together_get_the_verdicts_that_each_gets_alone() {
+    let (mut genesis, alice, bob) = chain();
+    for rules in [RulesNumber::FIRST, RulesNumber::NEWEST] {
+        genesis.rules = rules;
+        let ledger = Ledger::genesis(&genesis).unwrap();
+        // Of six transfers in three blocks, each in turn is forged, and at last none.
+        for forged in 0..=6 {
+            let signed = |number| {
+                let signer = if number == forged { &bob } else { &alice };
+                signer
+                    .sign(transfer(&genesis, &alice, bob.id, GOLD, 1, number))
+                    .to_bytes()
+            };
+            let blocks = [0, 1, 2]
+                .map(|at| block(&genesis, 0, at + 1, &[signed(2 * at), signed(2 * at + 1)]));
+            let prepared = PreparedBlock::together(
+                &blocks.each_ref().map(|block| &**block),
+                &ledger.snapshot(),
+            );
+            let found: Vec<_> = prepared
+                .iter()
+                .map(PreparedBlock::has_false_signature)
+                .collect();
+            assert_eq!(found, [0, 1, 2].map(|at| at == forged / 2));
+            let commit = commit(1, blocks.to_vec());
+            let together = ledger.clone().execute_prepared(&commit, prepared).unwrap();
+            assert_eq!(
+                together.header,
+                ledger.clone().execute(&commit).unwrap().header
+            );
+        }
+    }
+}
+
+#[test]
 fn bad_signatures_in_a_batch_do_not_hide_or_harm() {
     let people: Vec<Person> = (1..=12).map(Person::new).collect();
     let all: Vec<&Person> = people.iter().collect();

@@ -268,11 +268,17 @@ proptest! {
         let (commits, expected) = run.expected(&plans, &mut model);
         let mut ledger = Ledger::genesis(&run.genesis).unwrap();
         let mut prepared_ledger = ledger.clone();
+        let mut batched_ledger = ledger.clone();
         let genesis = ledger.snapshot();
         for (commit, expected) in commits.iter().zip(expected) {
             let execution = ledger.execute(commit).unwrap();
             prop_assert_eq!(outcomes(&execution), expected);
             prop_assert_eq!(execution.snapshot.check_conservation(), Ok(()));
+
+            let blocks: Vec<_> = commit.blocks.iter().map(|block| &**block).collect();
+            let together = PreparedBlock::together(&blocks, &batched_ledger.snapshot());
+            let batched = batched_ledger.execute_prepared(commit, together).unwrap();
+            prop_assert_eq!(&batched.header, &execution.header);
 
             // Prepared from the oldest state there is, in another order, and with one block missing.
             let prepare = |block: &Arc<_>| PreparedBlock::new(block, &genesis);

@@ -119,3 +119,26 @@ fn a_leaf_off_the_path_shows_nothing() {
         Err(StateProofError::Unrelated)
     );
 }
+
+#[test]
+fn bytes_at_hand_have_the_hash_that_a_hasher_gives() {
+    let (tag, bytes) = (DomainTag::StateValue, Vec::from_iter(0..=u8::MAX).repeat(2));
+    for length in 0..bytes.len() {
+        let bytes = &bytes[..length];
+        assert_eq!(
+            Blake3::of(tag, bytes),
+            Blake3::new(tag).chain(bytes).finish(),
+            "{length}"
+        );
+    }
+}
+
+#[test]
+fn hashes_are_ordered_as_their_bytes() {
+    let with_one_at = |place| std::array::from_fn(|at| u8::from(at == place));
+    for left in (0..=32).map(with_one_at) {
+        for right in (0..=32).map(with_one_at) {
+            assert_eq!(Hash32(left).cmp(&Hash32(right)), left.cmp(&right));
+        }
+    }
+}
