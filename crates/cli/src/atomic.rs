@@ -14,9 +14,9 @@ use quorate_console::output;
 use quorate_console::shards::Shards;
 use quorate_crossing::{AtomicTransaction, Network, SignedAtomic, Verified};
 use quorate_crypto::IdentitySecret;
-use quorate_node::files::read_text;
-use quorate_node::genesis_file;
-use quorate_node::keystore::Keystore;
+use quorate_files::genesis_file;
+use quorate_files::keystore::Keystore;
+use quorate_files::read_text;
 use quorate_types::{DomainTag, Encode, IdentityKey, IdentitySignature, Network as Facts, ShardId};
 
 use crate::args::{AtomicCommand, AtomicFile, SigningArgs};

@@ -1,6 +1,6 @@
 //! The program's log, on standard error.
 
-use quorate_node::config::{Log, LogFormat};
+use quorate_files::config::{Log, LogFormat};
 use tracing::{level_filters::LevelFilter, warn};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;

@@ -11,7 +11,7 @@ use std::path::Path;
 use anyhow::Context;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_node::files::read_text;
+use quorate_files::read_text;
 use quorate_settlement::Body;
 use quorate_types::FeedId;
 

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
 use clap::Args;
+use quorate_files::genesis_file;
 use quorate_light::{LightError, TrustedBeacon, TrustedKey, VerifiedBundle};
-use quorate_node::genesis_file;
 use quorate_types::{
     ChainId, Claim, Epoch, EpochProof, Execution, KeySource, ProofBundle, ShardId, ThresholdKey,
 };

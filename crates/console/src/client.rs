@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use quorate_node::address::{SOCKET, check_url};
-use quorate_node::net::{connector, socket_connector};
+use quorate_files::address::{SOCKET, check_url};
+use quorate_node::net::Connector;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::admin::v1::ceremony_service_client::CeremonyServiceClient;
 use quorate_rpc::beacon::v1::beacon_service_client::BeaconServiceClient;
@@ -63,16 +63,15 @@ impl Client {
             .or_fail(Kind::Usage)?;
         let channel = if let Some(path) = url.strip_prefix(SOCKET) {
             // The URI serves as the HTTP/2 authority only.
-            Endpoint::from_static("http://operator.quorate.internal")
-                .connect_with_connector(socket_connector(path.into()))
-                .await
+            let target = Endpoint::from_static("http://operator.quorate.internal");
+            Connector::socket(path.into()).connect(&target).await
         } else {
             let target = Endpoint::from_shared(url).map_err(failed)?;
             let mut target = target.connect_timeout(CONNECT);
             if secured {
                 target = tls::secured(target).or_fail(Kind::File)?;
             }
-            target.connect_with_connector(connector()).await
+            Connector::tcp().connect(&target).await
         };
         let channel = channel.map_err(failed)?;
         Ok(Self {
@@ -97,32 +96,32 @@ impl Client {
     }
 
     /// Headers, certificates and accounts.
-    pub fn ledger(&self) -> LedgerServiceClient<Channel> {
+    pub fn ledger(&self) -> LedgerServiceClient {
         LedgerServiceClient::new(self.channel.clone())
     }
 
     /// Takes transactions.
-    pub fn submit(&self) -> SubmitServiceClient<Channel> {
+    pub fn submit(&self) -> SubmitServiceClient {
         SubmitServiceClient::new(self.channel.clone()).max_decoding_message_size(OUTCOME_BYTES_MAX)
     }
 
     /// What passes between shards.
-    pub fn crossing(&self) -> CrossShardServiceClient<Channel> {
+    pub fn crossing(&self) -> CrossShardServiceClient {
         CrossShardServiceClient::new(self.channel.clone())
     }
 
     /// The register and epochs of a network.
-    pub fn beacon(&self) -> BeaconServiceClient<Channel> {
+    pub fn beacon(&self) -> BeaconServiceClient {
         BeaconServiceClient::new(self.channel.clone())
     }
 
     /// What the validator's operator may ask and do.
-    pub fn admin(&self) -> AdminServiceClient<Channel> {
+    pub fn admin(&self) -> AdminServiceClient {
         AdminServiceClient::new(self.channel.clone())
     }
 
     /// A member of a key ceremony.
-    pub fn ceremony(&self) -> CeremonyServiceClient<Channel> {
+    pub fn ceremony(&self) -> CeremonyServiceClient {
         CeremonyServiceClient::new(self.channel.clone())
     }
 

@@ -5,8 +5,8 @@ use std::path::Path;
 use anyhow::{Context, anyhow, ensure};
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_crypto::{IdentitySecret, ShareSecret};
+use quorate_files::keystore::{Keystore, Passphrase, PublicKey, ScryptCost};
 use quorate_node::ceremony::RayonParallel;
-use quorate_node::keystore::{Keystore, Passphrase, PublicKey, ScryptCost};
 use quorate_types::{EncryptionKey, ThresholdKey};
 
 use crate::failure::{Failure, Kind, OrFail};

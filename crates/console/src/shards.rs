@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
+use quorate_files::genesis_file;
 use quorate_light::TrustedKey;
-use quorate_node::genesis_file;
 use quorate_types::{Genesis, Network, ShardId};
 
 use crate::chain_key::ChainKey;

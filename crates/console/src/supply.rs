@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow};
 use quorate_crossing::Supply;
-use quorate_node::files::{Audience, Existing, read_text, write_file};
+use quorate_files::{Audience, Existing, read_text, write_file};
 use quorate_rpc::crossing::v1::GetSupplyRequest;
 use quorate_types::{Decode, MerkleProof, ShardId};
 use serde::{Deserialize, Serialize};

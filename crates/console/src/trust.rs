@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::anyhow;
+use quorate_files::genesis_file;
 use quorate_light::{LightError, TrustedKey, VerifiedHeader};
-use quorate_node::genesis_file;
 use quorate_rpc::common::v1::ServiceInfo;
 use quorate_rpc::types::v1::Certificate;
 use quorate_sync::Root;

@@ -5,8 +5,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use http::Uri;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use tonic::codegen::http::Uri;
 
 /// What stands before the path of a socket.
 pub const SOCKET: &str = "unix:";

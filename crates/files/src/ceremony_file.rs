@@ -17,9 +17,9 @@ use quorate_types::{
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
-use crate::files::{Audience, Existing, WriteError, read_text, write_file};
 use crate::genesis_file::PlanDocument;
 use crate::json_text as text;
+use crate::plain::{Audience, Existing, WriteError, read_text, write_file};
 
 /// Version of an enrolment's layout.
 const ENROLMENT_VERSION: u16 = 1;

@@ -19,8 +19,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use toml::{Table, Value};
 
 use crate::address::{ListenAddress, check_reachable, check_url, own_address, parse_listener};
-use crate::files::read_text;
 use crate::keystore::{Keystore, PublicKey};
+use crate::plain::read_text;
 
 /// Configuration of one validator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

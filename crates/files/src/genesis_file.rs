@@ -22,8 +22,8 @@ use quorate_types::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::files::{Audience, Existing, WriteError, read_text, write_file};
 use crate::json_text as text;
+use crate::plain::{Audience, Existing, WriteError, read_text, write_file};
 use beacon::BeaconDocument;
 pub use error::GenesisFileError;
 pub use ethereum::EthereumSettings;

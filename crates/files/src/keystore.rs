@@ -47,7 +47,7 @@ use rand_core::CryptoRng;
 use zeroize::Zeroizing;
 
 use crate::config::Config;
-use crate::files::{Audience, Existing, WriteError, write_file};
+use crate::plain::{Audience, Existing, WriteError, write_file};
 
 pub use cipher::{SCRYPT_LOG2_DEFAULT, SCRYPT_LOG2_DEVNET, ScryptCost, ScryptCostError};
 pub use document::MalformedKeystore;
@@ -98,7 +98,7 @@ impl Secrets {
     /// The secrets with the share that a member's public key belongs to. If the next share is the one, it is the one in the
     /// configuration too.
     #[must_use]
-    pub(crate) fn for_member(mut self, member: &Member, config: &mut Config) -> Self {
+    pub fn for_member(mut self, member: &Member, config: &mut Config) -> Self {
         if let Some(next) = self.next_share.take()
             && next.public_key() == member.share_key
         {
@@ -285,7 +285,8 @@ impl Keystore {
     }
 
     /// How expensive a guess of its passphrase is.
-    pub(crate) fn cost(&self) -> ScryptCost {
+    #[must_use]
+    pub fn cost(&self) -> ScryptCost {
         let sealed = self.document.sealed();
         sealed.map_or(ScryptCost::DEFAULT, |(parameters, _)| parameters.cost)
     }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use quorate_types::{Hash32, NextCommittee};
 
-use crate::files::{Audience, Existing, WriteError, write_file};
+use crate::plain::{Audience, Existing, WriteError, write_file};
 
 /// Writes the word, over one about another committee: `names` differ in the rules alone.
 ///
@@ -37,7 +37,8 @@ pub fn is_taken(share: &Path) -> bool {
 }
 
 /// The hashes of what may name the committee; none if the operator has said nothing.
-pub(crate) fn read(share: &Path) -> Vec<Hash32> {
+#[must_use]
+pub fn read(share: &Path) -> Vec<Hash32> {
     let text = std::fs::read_to_string(path_of(share)).unwrap_or_default();
     text.lines().filter_map(Hash32::from_hex).collect()
 }

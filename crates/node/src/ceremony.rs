@@ -44,6 +44,8 @@ use std::path::PathBuf;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_dkg::Ceremony;
+use quorate_files::address::ListenAddress;
+use quorate_files::keystore::{Passphrase, ScryptCost};
 use quorate_types::ValidatorIndex;
 
 pub use error::CeremonyError;
@@ -55,9 +57,6 @@ pub use outputs::{
 pub use parallel::RayonParallel;
 pub use status::{CeremonyPeer, CeremonyPhase, CeremonyResult, CeremonyStatus, CeremonyWait};
 pub(crate) use worker::generator;
-
-use crate::address::ListenAddress;
-use crate::keystore::{Passphrase, ScryptCost};
 
 /// What one member of a ceremony needs to run.
 pub struct CeremonyConfig {

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use quorate_crypto::ShareSecret;
 use quorate_crypto::pvss::EncryptionSecret;
+use quorate_files::config::Config;
+use quorate_files::keystore::{self, Keystore, KeystoreError, Passphrase, PublicKey, ScryptCost};
+use quorate_files::{Audience, Existing, WriteError, write_file};
 use quorate_types::{CeremonyId, EncryptionKey, Epoch, ThresholdKey};
 use rand_core::CryptoRng;
 
-use crate::config::Config;
-use crate::files::{Audience, Existing, WriteError, write_file};
-use crate::keystore::{self, Keystore, KeystoreError, Passphrase, PublicKey, ScryptCost};
 use crate::started;
 
 /// Directory in the data directory.

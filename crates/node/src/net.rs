@@ -12,12 +12,14 @@ mod calls;
 mod certificate;
 mod channel;
 mod clients;
+mod connector;
 mod dial;
 mod error;
 #[cfg(test)]
 mod in_process;
 mod incoming;
 mod listener;
+mod server;
 mod tls;
 mod tracked;
 mod verifier;
@@ -27,7 +29,8 @@ pub use allowance::Traffic;
 pub use authorities::{Authorities, AuthoritiesError};
 pub use calls::CALLS_PER_PEER_MAX;
 pub use channel::{PEER_MESSAGE_BYTES_MAX, peer_channel, peer_channel_by, peer_client};
-pub use dial::{Names, connector, socket_connector, system_names};
+pub use connector::Connector;
+pub use dial::{Names, system_names};
 pub use error::{ServeError, TlsError};
 pub use incoming::{CONNECTIONS_PER_PEER_MAX, PeerIdentity, serve_peers};
 pub use listener::ClientListener;
@@ -40,6 +43,7 @@ pub(crate) use clients::{Clients, attended};
 #[cfg(test)]
 pub(crate) use in_process::Calls;
 pub(crate) use incoming::serve_members;
+pub(crate) use server::serve_connections;
 
 use std::time::Duration;
 

@@ -31,6 +31,7 @@ mod listen;
 mod market;
 mod naming;
 mod peers;
+mod preparation;
 mod pruning;
 mod randomness;
 mod readiness;
@@ -57,6 +58,9 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use quorate_files::address::ListenAddress;
+use quorate_files::config::Config;
+use quorate_files::keystore::Secrets;
 use quorate_ledger::{Admission, AdmissionLimits};
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_store::disk::{Disk, DiskError, OsDisk};
@@ -73,12 +77,10 @@ pub use error::NodeError;
 pub use rival::RivalError;
 pub(crate) use term::present;
 
-use crate::address::ListenAddress;
 use crate::api::Head;
-use crate::config::Config;
-use crate::keystore::Secrets;
 use crate::metrics::Metrics;
 use crate::net::PeerTls;
+use crate::tasks;
 use crate::{open_files, started};
 use archive::Archive;
 use blocks::BlockIndex;
@@ -230,7 +232,7 @@ impl Node {
         how: StartOptions,
     ) -> Result<Self, NodeError> {
         open_files::raise();
-        let genesis = crate::genesis_file::read(&config.genesis)
+        let genesis = quorate_files::genesis_file::read(&config.genesis)
             .map_err(|error| NodeError::GenesisFile(Box::new(error)))?;
         rival::check(&config.data_dir, how.only_one)?;
         let (mut committee, mut term) = present(&config.data_dir, &genesis)?;
@@ -570,7 +572,7 @@ impl Node {
         }
         let threads = std::mem::take(&mut self.threads);
         let shared = Arc::clone(&self.shared);
-        let joined = tokio::task::spawn_blocking(move || {
+        let joined = tasks::blocking(move || {
             // The core first, for the others carry out what it decides to its end.
             let (core, others): (Vec<_>, Vec<_>) =
                 threads.into_iter().partition(|(name, _)| *name == CORE);
@@ -627,7 +629,7 @@ fn draw_process() -> Result<u64, NodeError> {
 
 fn sync_clients(
     channels: &[(ValidatorIndex, Channel)],
-) -> Vec<(ValidatorIndex, SyncServiceClient<Channel>)> {
+) -> Vec<(ValidatorIndex, SyncServiceClient)> {
     let channels = channels.iter();
     channels
         .map(|(index, channel)| (*index, sync::client(channel.clone())))

@@ -3,11 +3,12 @@
 
 use std::path::{Path, PathBuf};
 
+use quorate_files::config::Config;
+use quorate_files::genesis_file;
+use quorate_files::keystore::{Keystore, PublicKey};
 use quorate_types::ThresholdKey;
 
-use crate::config::Config;
-use crate::keystore::{Keystore, PublicKey};
-use crate::{genesis_file, kept, runtime, started};
+use crate::{kept, runtime, started};
 
 /// Makes `share_keystore` the share of the sitting committee, if that is `next_share_keystore`, one that the validator made
 /// for itself, or the one that it last ran with. Files that cannot be read are left to whoever uses them, and says why.

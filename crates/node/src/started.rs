@@ -9,10 +9,9 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use quorate_files::config::Config;
+use quorate_files::{Audience, Existing, WriteError, write_file};
 use quorate_types::Epoch;
-
-use crate::config::Config;
-use crate::files::{Audience, Existing, WriteError, write_file};
 
 /// What the mark says, to people who wonder about the file.
 const TEXT: &[u8] = b"A validator has run with this share. If its data directory is lost, start it with --lost-disk.\n";

@@ -1,37 +1,58 @@
-//! How messages become bytes on the wire. The library's own codec is generic, so that every crate that calls or serves a method compiles
-//! the code of its messages again; here that is done once.
+//! How messages become bytes on the wire. The library is generic over messages, so that every crate that calls or serves a method would
+//! compile their code, and the library's, again. Here it sends anything that can be written, and mostly receives bytes.
 
 use std::marker::PhantomData;
 
+use bytes::{Buf, Bytes};
 use prost::Message;
 use tonic::Status;
 use tonic::codec::{DecodeBuf, Decoder, EncodeBuf, Encoder};
 
-/// A message of some method.
-pub(crate) trait Wire: Send + Sized + 'static {
+/// A message of some method, on its way out.
+pub(crate) trait Outgoing: Send + Sync + 'static {
     /// Appends its encoding.
     ///
     /// # Errors
     /// There is no room for it.
-    fn write(&self, to: &mut EncodeBuf<'_>) -> Result<(), prost::EncodeError>;
+    fn write(&self, to: &mut EncodeBuf<'_>) -> Result<(), Status>;
+}
 
-    /// Reads one that fills the buffer.
-    ///
+/// A message of whichever method.
+pub(crate) struct AnyMessage(Box<dyn Outgoing>);
+
+impl AnyMessage {
+    pub(crate) fn new(message: impl Outgoing) -> Self {
+        Self(Box::new(message))
+    }
+}
+
+/// What is made of the bytes of a message that comes in.
+pub(crate) trait Incoming: Send + Sync + Sized + 'static {
     /// # Errors
-    /// The bytes are none.
-    fn read(from: &mut DecodeBuf<'_>) -> Result<Self, prost::DecodeError>;
+    /// The bytes are no such message.
+    fn read(bytes: Bytes) -> Result<Self, Status>;
+}
+
+impl Incoming for Bytes {
+    fn read(bytes: Bytes) -> Result<Self, Status> {
+        Ok(bytes)
+    }
 }
 
 macro_rules! messages {
     ($($message:ty,)*) => {
         $(
-            impl Wire for $message {
-                fn write(&self, to: &mut EncodeBuf<'_>) -> Result<(), prost::EncodeError> {
-                    self.encode(to)
+            impl Outgoing for $message {
+                fn write(&self, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
+                    // Or a long one would be moved each time that the buffer grows.
+                    to.reserve(self.encoded_len());
+                    self.encode(to).map_err(|error| internal(&error))
                 }
+            }
 
-                fn read(from: &mut DecodeBuf<'_>) -> Result<Self, prost::DecodeError> {
-                    Self::decode(from)
+            impl Incoming for $message {
+                fn read(bytes: Bytes) -> Result<Self, Status> {
+                    Self::decode(bytes).map_err(|error| internal(&error))
                 }
             }
         )*
@@ -40,50 +61,47 @@ macro_rules! messages {
 
 include!("generated/messages.rs");
 
-/// Encodes messages of type `T` and decodes those of type `U`.
-pub(crate) struct Codec<T, U>(PhantomData<(T, U)>);
+#[cold]
+fn internal(error: &dyn std::error::Error) -> Status {
+    Status::internal(error.to_string())
+}
 
-/// One direction of a [`Codec`].
-pub(crate) struct Half<T>(PhantomData<T>);
+/// Encodes any message, and decodes those of type `M`.
+pub(crate) struct Codec<M>(pub(crate) PhantomData<M>);
 
-impl<T, U> Default for Codec<T, U> {
-    fn default() -> Self {
+/// The half of a [`Codec`] that encodes.
+pub(crate) struct Writer;
+
+impl<M: Incoming> tonic::codec::Codec for Codec<M> {
+    type Encode = AnyMessage;
+    type Decode = M;
+    type Encoder = Writer;
+    type Decoder = Self;
+
+    fn encoder(&mut self) -> Writer {
+        Writer
+    }
+
+    fn decoder(&mut self) -> Self {
         Self(PhantomData)
     }
 }
 
-impl<T: Wire, U: Wire> tonic::codec::Codec for Codec<T, U> {
-    type Encode = T;
-    type Decode = U;
-    type Encoder = Half<T>;
-    type Decoder = Half<U>;
+impl Encoder for Writer {
+    type Item = AnyMessage;
+    type Error = Status;
 
-    fn encoder(&mut self) -> Half<T> {
-        Half(PhantomData)
-    }
-
-    fn decoder(&mut self) -> Half<U> {
-        Half(PhantomData)
+    fn encode(&mut self, item: Self::Item, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
+        item.0.write(to)
     }
 }
 
-impl<T: Wire> Encoder for Half<T> {
-    type Item = T;
+impl<M: Incoming> Decoder for Codec<M> {
+    type Item = M;
     type Error = Status;
 
-    fn encode(&mut self, item: T, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        item.write(to)
-            .map_err(|error| Status::internal(error.to_string()))
-    }
-}
-
-impl<T: Wire> Decoder for Half<T> {
-    type Item = T;
-    type Error = Status;
-
-    fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<T>, Status> {
-        T::read(from)
-            .map(Some)
-            .map_err(|error| Status::internal(error.to_string()))
+    fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<M>, Status> {
+        // Shares the buffer, as fields of bytes then do: nothing is copied.
+        M::read(from.copy_to_bytes(from.remaining())).map(Some)
     }
 }

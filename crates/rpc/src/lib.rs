@@ -15,10 +15,12 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod client;
 mod codec;
 mod convert;
 mod fault;
 mod generated;
+mod server;
 
 pub use convert::{ConvertError, fixed_bytes, reject_code_of};
 pub use fault::{DOMAIN, Fault, metadata_of, reason_of, retry_after_of};

@@ -1,12 +1,15 @@
 //! The generated code is what `proto/` says. `QUORATE_REWRITE=1` makes it anew.
 
+#[path = "generated/services.rs"]
+mod services;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use prost::Message;
-use tonic_prost_build::FileDescriptorSet;
+use protox::prost_reflect::prost_types::FileDescriptorSet;
 
 #[test]
 fn generated_code_is_that_of_the_proto_files() -> Result<(), Box<dyn Error>> {
@@ -36,9 +39,9 @@ fn generate(proto: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
     let descriptors = protox::compile(files(proto, "proto")?, [proto])?;
     fs::write(out.join("descriptors.binpb"), descriptors.encode_to_vec())?;
     fs::write(out.join("messages.rs"), messages(&descriptors))?;
-    tonic_prost_build::configure()
-        .bytes(".")
-        .codec_path("crate::codec::Codec")
+    prost_build::Config::new()
+        .bytes(["."])
+        .service_generator(Box::new(services::Services))
         .out_dir(out)
         .compile_fds(descriptors)?;
     Ok(())

@@ -12,7 +12,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
 use quorate_console::random;
 use quorate_dkg::VerifiedTranscript;
-use quorate_node::keystore::{self, SCRYPT_LOG2_DEVNET};
+use quorate_files::keystore::{self, SCRYPT_LOG2_DEVNET};
 use quorate_rpc::admin::v1::ProveShareResponse;
 use quorate_types::{ShardId, TranscriptHash};
 use serde::Serialize;

@@ -11,10 +11,10 @@ use quorate_console::failure::Failure;
 use quorate_console::random;
 use quorate_crypto::IdentitySecret;
 use quorate_dkg::VerifiedTranscript;
-use quorate_node::config::{Config, Listen, Log, Peer, Pruning, ShardEndpoints};
-use quorate_node::files::{Audience, Existing, write_file};
-use quorate_node::genesis_file;
-use quorate_node::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_files::config::{Config, Listen, Log, Peer, Pruning, ShardEndpoints};
+use quorate_files::genesis_file;
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_files::{Audience, Existing, write_file};
 use quorate_node::time::unix_millis;
 use quorate_settlement::synthetic;
 use quorate_types::{

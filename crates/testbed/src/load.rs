@@ -150,15 +150,18 @@ impl Counters {
 
     fn answered(&self, due: Instant, results: &[SubmitResult]) {
         let mut accepted = 0;
+        let mut refused = Vec::new();
         for result in results {
             match &result.result {
-                Some(Verdict::Failure(failure)) => {
-                    let reason = reason_name(failure.reason());
-                    *lock(&self.refused).entry(reason).or_default() += 1;
-                }
+                Some(Verdict::Failure(failure)) => refused.push(failure.reason()),
                 Some(Verdict::AcceptedTransactionId(_)) => accepted += 1,
                 None => {}
             }
+        }
+        for alike in refused.chunk_by(PartialEq::eq) {
+            *lock(&self.refused)
+                .entry(reason_name(alike[0]))
+                .or_default() += alike.len() as u64;
         }
         self.accepted.fetch_add(accepted, Ordering::Relaxed);
         let delay = u32::try_from(due.elapsed().as_micros()).unwrap_or(u32::MAX);

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 
 use anyhow::ensure;
-use quorate_node::config::Listen;
+use quorate_files::config::Listen;
 
 /// Ports are taken from here: below the range from which systems give ports to outgoing connections, so that a
 /// validator that restarts finds its own free.

@@ -8,7 +8,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
-use quorate_node::files::{Audience, Existing, write_file};
+use quorate_files::{Audience, Existing, write_file};
 use serde::Serialize;
 use tokio::process::Child;
 use tokio::time::Instant;

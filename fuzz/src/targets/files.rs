@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use quorate_consensus::dag_text::Scenario;
-use quorate_node::keystore::{Keystore, Passphrase, ScryptCost};
-use quorate_node::{ceremony_file, config::Config, genesis_file};
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_files::{ceremony_file, config::Config, genesis_file};
 use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 

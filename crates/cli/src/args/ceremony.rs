@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use quorate_console::client::listener;
-use quorate_node::address::{ListenAddress, parse_listener};
+use quorate_files::address::{ListenAddress, parse_listener};
 use quorate_types::{CeremonyId, ValidatorIndex};
 
 use super::chain::ChainArgs;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use quorate_node::keystore::{KeystoreError, Passphrase, SCRYPT_LOG2_DEFAULT, ScryptCost};
+use quorate_files::keystore::{KeystoreError, Passphrase, SCRYPT_LOG2_DEFAULT, ScryptCost};
 
 /// A passphrase's file beside the key stores that it opens, as `ceremony enrol` makes it.
 pub(crate) const PASSPHRASE: &str = "passphrase";

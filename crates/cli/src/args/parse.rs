@@ -3,7 +3,7 @@
 use quorate_console::client::listener;
 use quorate_console::decimal;
 pub(super) use quorate_console::parse::{hexadecimal, threshold_key};
-use quorate_node::address::{AddressError, check_reachable};
+use quorate_files::address::{AddressError, check_reachable};
 use quorate_types::{
     AccountId, AssetId, Height, IdentityKey, Predecessor, RandomRound, Rounds, RulesNumber,
     ShardId, TransactionId,

@@ -8,8 +8,8 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::output;
 use quorate_dkg::{Ceremony, ChainPlan, Definition, Enrolment, Purpose};
-use quorate_node::address::check_reachable;
-use quorate_node::ceremony_file::{self, CeremonyFile};
+use quorate_files::address::check_reachable;
+use quorate_files::ceremony_file::{self, CeremonyFile};
 use quorate_types::ThresholdKey;
 
 use super::shown::{ShownDefinition, ShownMember};

@@ -9,8 +9,8 @@ use quorate_console::{output, random, shell};
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_dkg::Enrolment;
-use quorate_node::ceremony_file;
-use quorate_node::keystore::{Keystore, KeystoreError, Passphrase};
+use quorate_files::ceremony_file;
+use quorate_files::keystore::{Keystore, KeystoreError, Passphrase};
 use serde::Serialize;
 
 use super::shown::ShownMember;

@@ -9,7 +9,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::output;
 use quorate_dkg::{Purpose, Transcript};
-use quorate_node::keystore::{self, Keystore, PublicKey};
+use quorate_files::keystore::{self, Keystore, PublicKey};
 use quorate_node::started;
 use serde::Serialize;
 

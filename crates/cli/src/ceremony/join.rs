@@ -9,8 +9,8 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::{output, shell};
 use quorate_dkg::Ceremony;
+use quorate_files::keystore::Passphrase;
 use quorate_node::ceremony::CeremonySecrets;
-use quorate_node::keystore::Passphrase;
 use quorate_types::ValidatorIndex;
 use serde::Serialize;
 

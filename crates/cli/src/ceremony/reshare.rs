@@ -13,7 +13,7 @@ use anyhow::ensure;
 use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_dkg::{Definition, Purpose};
-use quorate_node::ceremony_file;
+use quorate_files::ceremony_file;
 
 use super::{define, erase};
 use crate::args::{NewArgs, ReshareCommand};

@@ -10,11 +10,11 @@ use quorate_console::ceremony::status::ShownStatus;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::genesis::require_agreed;
 use quorate_console::{keys, output, shell, tell};
-use quorate_node::address::own_address;
+use quorate_files::address::own_address;
+use quorate_files::config::Log;
 use quorate_node::ceremony::{
     self as node, CeremonyConfig, CeremonyError, CeremonyNode, CeremonySecrets, Ended,
 };
-use quorate_node::config::Log;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 use tokio::time::{Duration, Instant, MissedTickBehavior, interval_at};

@@ -7,8 +7,8 @@ use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::trust::Trust;
-use quorate_node::files::read_text;
-use quorate_node::genesis_file;
+use quorate_files::genesis_file;
+use quorate_files::read_text;
 use quorate_types::{Certificate, Decode, Encode, EpochProof, Height, ThresholdKey};
 use serde::Serialize;
 

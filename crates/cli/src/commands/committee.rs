@@ -8,7 +8,7 @@ use quorate_beacon::{
 };
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_node::genesis_file;
+use quorate_files::genesis_file;
 use quorate_types::{FirstValidator, IdentityKey, ShardId};
 use serde::Serialize;
 

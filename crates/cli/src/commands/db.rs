@@ -8,10 +8,10 @@ use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::tell;
-use quorate_node::config::Config;
+use quorate_files::config::Config;
+use quorate_files::genesis_file;
+use quorate_files::keystore::{Keystore, PublicKey};
 use quorate_node::database::{self, Check, DatabaseError, Directory, FileSummary, Part};
-use quorate_node::genesis_file;
-use quorate_node::keystore::{Keystore, PublicKey};
 use quorate_types::{Genesis, IdentityKey};
 use serde::Serialize;
 

@@ -11,7 +11,7 @@ mod shards;
 use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 use quorate_node::share;
 use serde::Serialize;
 

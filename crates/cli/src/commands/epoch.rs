@@ -16,8 +16,8 @@ use quorate_console::keys;
 use quorate_console::output;
 use quorate_console::trust::Trust;
 use quorate_dkg::Purpose;
-use quorate_node::files::{Audience, Existing, write_file};
-use quorate_node::genesis_file;
+use quorate_files::genesis_file;
+use quorate_files::{Audience, Existing, write_file};
 use quorate_rpc::beacon::v1::GetBeaconRequest;
 use quorate_sync::Term;
 use quorate_types::{
@@ -369,7 +369,7 @@ fn seat(args: &SeatArgs, json: bool) -> Result<(), Failure> {
     let names = names(&next, args.rules.unwrap_or(RulesNumber::NEWEST));
     let seat = Seat::sign(member, &share, &names);
     let text = serde_json::to_string_pretty(&seat).or_fail(Kind::Other)?;
-    let consent = quorate_node::seat::write(&args.share_keystore, &names).or_fail(Kind::File)?;
+    let consent = quorate_files::seat::write(&args.share_keystore, &names).or_fail(Kind::File)?;
     write_file(
         &args.out,
         text.as_bytes(),

@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::trust::Trust;
-use quorate_node::genesis_file;
+use quorate_files::genesis_file;
 use quorate_rpc::crossing::v1::{Channel, GetChannelsRequest};
 use quorate_types::{AccountId, AssetId, Body, EntryKey, ShardId};
 use serde::Serialize;

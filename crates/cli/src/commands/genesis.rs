@@ -10,8 +10,8 @@ use quorate_console::output;
 use quorate_console::pin::Pin;
 use quorate_crypto::{GroupKey, KeysError, ThresholdPublic};
 use quorate_dkg::{ChainPlan, VerifiedTranscript};
-use quorate_node::files::read_text;
-use quorate_node::genesis_file;
+use quorate_files::genesis_file;
+use quorate_files::read_text;
 use quorate_node::time::unix_millis;
 use quorate_settlement::Market;
 use quorate_types::{

@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, random, shell};
 use quorate_crypto::IdentitySecret;
-use quorate_node::keystore::{KeyKind, Keystore, PublicKey};
+use quorate_files::keystore::{KeyKind, Keystore, PublicKey};
 use quorate_types::AccountId;
 use serde::Serialize;
 

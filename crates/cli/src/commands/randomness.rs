@@ -7,9 +7,9 @@ use quorate_console::client::{Client, array};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::trust::Trust;
+use quorate_files::genesis_file;
+use quorate_files::read_text;
 use quorate_light::verify_message;
-use quorate_node::files::read_text;
-use quorate_node::genesis_file;
 use quorate_types::{RandomRound, Signature, ThresholdKey};
 use serde::{Deserialize, Serialize};
 

@@ -4,9 +4,10 @@ use std::io::Read;
 
 use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_node::config::Config;
-use quorate_node::keystore::{KeystoreError, Secrets};
-use quorate_node::{Node, NodeError, StartOptions, share};
+use quorate_files::config::Config;
+use quorate_files::keystore::{KeystoreError, Secrets};
+use quorate_node::share;
+use quorate_node::{Node, NodeError, StartOptions};
 use quorate_types::Round;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;

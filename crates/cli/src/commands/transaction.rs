@@ -14,7 +14,7 @@ use quorate_console::tell;
 use quorate_console::transaction::sign;
 use quorate_console::trust::{Trust, unverified};
 use quorate_crypto::IdentitySecret;
-use quorate_node::keystore::Keystore;
+use quorate_files::keystore::Keystore;
 use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_types::{
     AccountId, AssetId, BalanceDelta, Body, Bucket, Delta, Hash32, IdentityKey, Outcome,

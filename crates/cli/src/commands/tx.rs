@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use quorate_console::failure::Failure;
-use quorate_node::keystore::{Keystore, PublicKey};
+use quorate_files::keystore::{Keystore, PublicKey};
 use quorate_settlement::{Account, Body};
 use quorate_types::{AccountId, EntryKey, IdentityKey};
 

@@ -11,7 +11,7 @@ use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_ethereum::Client as Known;
 use quorate_ethereum::api::{LightClientUpdate, SyncCommittee};
-use quorate_node::config::Log;
+use quorate_files::config::Log;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_settlement::{Body, Ethereum, SignedOperation};
 use quorate_types::{ChainId, Encode, EthereumForks, ShardId};

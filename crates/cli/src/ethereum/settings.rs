@@ -4,7 +4,7 @@ use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, tell};
 use quorate_ethereum::api::layout_of;
-use quorate_node::genesis_file::EthereumSettings;
+use quorate_files::genesis_file::EthereumSettings;
 use quorate_types::{EthereumFork, EthereumForks, EthereumGenesis, EthereumPreset};
 use serde_json::{Map, Value};
 

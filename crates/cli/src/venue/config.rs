@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use quorate_console::client::listener;
-use quorate_node::config::Log;
+use quorate_files::config::Log;
 use serde::Deserialize;
 
 /// What a venue is told by its operator. Paths are relative to the file.

@@ -1,6 +1,6 @@
 //! `config new` and `config show`: what is made of a ceremony, and what is refused.
 
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 use serde_json::{Value, json};
 
 use crate::desk::{Desk, Ran};

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_node::config::{Config, Listen};
+use quorate_files::config::{Config, Listen};
 use quorate_node::open_files;
 use quorate_rpc::submit::v1::GetOutcomeRequest;
 use quorate_rpc::submit::v1::get_outcome_response::Status as Known;

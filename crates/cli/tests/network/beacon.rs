@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, until};

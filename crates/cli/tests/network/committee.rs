@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_node::config::{Config, Listen};
+use quorate_files::config::{Config, Listen};
 use quorate_rpc::admin::v1::ListEvidenceRequest;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::ledger::v1::ListCertificatesRequest;

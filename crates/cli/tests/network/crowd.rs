@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 use quorate_node::open_files;
 use tokio::time::timeout;
 

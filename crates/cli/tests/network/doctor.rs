@@ -3,8 +3,8 @@
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::fs::PermissionsExt;
 
-use quorate_node::config::Config;
-use quorate_node::genesis_file;
+use quorate_files::config::Config;
+use quorate_files::genesis_file;
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, until};

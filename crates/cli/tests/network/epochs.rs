@@ -4,8 +4,8 @@ use std::process::Stdio;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_node::config::{Config, Peer};
-use quorate_node::genesis_file;
+use quorate_files::config::{Config, Peer};
+use quorate_files::genesis_file;
 use quorate_rpc::ledger::v1::GetServiceInfoRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 

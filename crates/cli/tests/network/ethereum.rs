@@ -37,12 +37,12 @@ async fn deposits_on_ethereum_reach_a_market() {
     let url = serve(Arc::clone(&ethereum)).await;
     let mut committee = Committee::lay_out();
     let file = committee.path("genesis.json");
-    let mut genesis = quorate_node::genesis_file::read(&file).unwrap();
+    let mut genesis = quorate_files::genesis_file::read(&file).unwrap();
     let mut keys = Keys::new(1);
     keys.settle(&mut genesis, 1_000);
     keys.open_vault(&mut genesis, ethereum.lock().unwrap().mock.genesis());
     std::fs::remove_file(&file).unwrap();
-    quorate_node::genesis_file::write_new(&genesis, &file).unwrap();
+    quorate_files::genesis_file::write_new(&genesis, &file).unwrap();
 
     // What a beacon node says is what the genesis has.
     let address = format!("0x{}", EthereumAddress([0xaa; 20]));

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate_crypto::IdentitySecret;
-use quorate_node::genesis_file;
-use quorate_node::keystore::{Keystore, Passphrase};
+use quorate_files::genesis_file;
+use quorate_files::keystore::{Keystore, Passphrase};
 use quorate_rpc::ledger::v1::GetAccountRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Stdio;
 
-use quorate_node::config::{Config, Peer};
-use quorate_node::keystore::{Keystore, PublicKey};
+use quorate_files::config::{Config, Peer};
+use quorate_files::keystore::{Keystore, PublicKey};
 use quorate_types::IdentityKey;
 use serde_json::Value;
 

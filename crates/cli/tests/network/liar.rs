@@ -5,13 +5,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use quorate_files::config::Config;
+use quorate_files::genesis_file;
+use quorate_files::keystore::Secrets;
 use quorate_ledger::StateChunk;
 use quorate_node::api::{
     ConsensusApi, FinalityItem, PeerSource, Standing, SyncApi, SyncSource, ViewError,
 };
-use quorate_node::config::Config;
-use quorate_node::genesis_file;
-use quorate_node::keystore::Secrets;
 use quorate_node::net::{PeerTls, serve_peers};
 use quorate_rpc::admin::v1::GetStatusRequest;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;

@@ -5,8 +5,8 @@ use std::os::unix::net::UnixDatagram;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_node::address::ListenAddress;
-use quorate_node::config::Config;
+use quorate_files::address::ListenAddress;
+use quorate_files::config::Config;
 
 use crate::committee::{Committee, ended, finished, quorate, until};
 

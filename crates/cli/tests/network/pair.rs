@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
 use quorate_crypto::IdentitySecret;
-use quorate_node::config::Config;
-use quorate_node::genesis_file;
-use quorate_node::keystore::{Keystore, Passphrase};
+use quorate_files::config::Config;
+use quorate_files::genesis_file;
+use quorate_files::keystore::{Keystore, Passphrase};
 use quorate_types::{AccountId, Genesis};
 use serde_json::Value;
 

@@ -8,10 +8,10 @@ use crate::committee::{Committee, finished};
 async fn a_first_payment_opens_an_account_that_costs_something() {
     let mut committee = Committee::lay_out();
     let file = committee.path("genesis.json");
-    let mut genesis = quorate_node::genesis_file::read(&file).unwrap();
+    let mut genesis = quorate_files::genesis_file::read(&file).unwrap();
     genesis.account_fee = 20;
     std::fs::remove_file(&file).unwrap();
-    quorate_node::genesis_file::write_new(&genesis, &file).unwrap();
+    quorate_files::genesis_file::write_new(&genesis, &file).unwrap();
     for index in 0..4 {
         committee.run(index);
     }

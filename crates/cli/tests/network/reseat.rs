@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_node::keystore::Keystore;
+use quorate_files::keystore::Keystore;
 use quorate_rpc::ledger::v1::GetServiceInfoRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 

@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use quorate_node::config::{Config, Listen};
-use quorate_node::genesis_file;
+use quorate_files::config::{Config, Listen};
+use quorate_files::genesis_file;
 
 use crate::committee::{Committee, finished, until};
 

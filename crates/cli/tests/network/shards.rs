@@ -2,7 +2,7 @@
 
 use std::process::Output;
 
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 use serde_json::Value;
 
 use crate::committee::{finished, until};

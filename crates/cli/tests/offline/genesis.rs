@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 use serde_json::{Value, json};
 
 use crate::Desk;

@@ -10,7 +10,6 @@ use quorate_rpc::admin::v1::{
 };
 use quorate_types::{Decode, DomainTag, Encode, Signature, ValidatorIndex};
 use tonic::Streaming;
-use tonic::transport::Channel;
 
 use super::transcript::TRANSCRIPT_BYTES_MAX;
 use crate::client::{Client, DEADLINE, array, within};
@@ -28,7 +27,7 @@ impl Remote {
             .map_err(|failure| failure.context("is `quorate ceremony run` at work there?"))
     }
 
-    fn service(&self) -> CeremonyServiceClient<Channel> {
+    fn service(&self) -> CeremonyServiceClient {
         self.0.ceremony()
     }
 

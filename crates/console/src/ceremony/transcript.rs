@@ -7,8 +7,8 @@ use anyhow::{Context, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate_crypto::pvss::Parallel;
 use quorate_dkg::{Transcript, VerifiedTranscript};
+use quorate_files::{Audience, Existing, write_file};
 use quorate_node::ceremony::RayonParallel;
-use quorate_node::files::{Audience, Existing, write_file};
 use quorate_types::{Decode, Encode};
 
 use crate::failure::{Failure, Kind, OrFail};

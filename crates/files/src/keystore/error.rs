@@ -8,7 +8,7 @@ use quorate_crypto::ScalarError;
 use super::document::MalformedKeystore;
 use super::passphrase::{PASSPHRASE_CREDENTIAL, PASSPHRASE_FILE_VARIABLE};
 use super::{KeyKind, VERSION};
-use crate::files::WriteError;
+use crate::plain::WriteError;
 
 /// Why a key store or its passphrase is refused.
 #[derive(Debug, thiserror::Error)]

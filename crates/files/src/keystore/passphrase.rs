@@ -8,7 +8,7 @@ use zeroize::Zeroizing;
 
 use super::error::KeystoreError;
 use super::secret_file::{read_bounded, read_secret_file, text_of};
-use crate::files::{Audience, BYTE_ORDER_MARK, Existing, write_file};
+use crate::plain::{Audience, BYTE_ORDER_MARK, Existing, write_file};
 
 /// Names a file with the passphrase, when the configuration does not.
 pub const PASSPHRASE_FILE_VARIABLE: &str = "QUORATE_PASSPHRASE_FILE";

@@ -15,7 +15,7 @@ use super::error::KeystoreError;
 use super::passphrase::Passphrase;
 use super::secret_file::read_secret_file;
 use super::{Keystore, PublicKey};
-use crate::files::{Audience, Existing, WriteError, write_file};
+use crate::plain::{Audience, Existing, WriteError, write_file};
 
 /// How the names of sealing files end.
 pub const SEALING_SUFFIX: &str = ".sealing";

@@ -8,7 +8,7 @@ use std::path::Path;
 use zeroize::Zeroizing;
 
 use super::error::KeystoreError;
-use crate::files;
+use crate::plain;
 
 /// Reads a file that only its owner may read.
 pub(super) fn read_secret_file(
@@ -45,7 +45,7 @@ pub(super) fn read_with_mode(
 
 /// The text in what was read of a file.
 pub(super) fn text_of<'a>(bytes: &'a [u8], path: &Path) -> Result<&'a str, KeystoreError> {
-    files::text(bytes).map_err(|source| KeystoreError::Read {
+    plain::text(bytes).map_err(|source| KeystoreError::Read {
         path: path.to_owned(),
         source,
     })

@@ -5,11 +5,11 @@ use std::path::Path;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_dkg::{Ceremony, ChainPlan, Definition, Enrolment, Previous, Purpose};
-use quorate_node::ceremony_file::{
+use quorate_files::WriteError;
+use quorate_files::ceremony_file::{
     CeremonyFile, CeremonyFileError, definition_text, enrolment_text, parse_definition,
     parse_enrolment, read_any, read_definition, read_enrolment, write_definition, write_enrolment,
 };
-use quorate_node::files::WriteError;
 use quorate_types::{
     Allocation, AssetId, Execution, GenesisAsset, Member, Rounds, RuleParameters, RulesNumber,
     ShardId, ThresholdKey, TranscriptHash,

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use quorate_crypto::IdentitySecret;
-use quorate_node::config::{Config, ConfigError, LogFormat};
-use quorate_node::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_files::config::{Config, ConfigError, LogFormat};
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 

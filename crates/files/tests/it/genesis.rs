@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use quorate_node::files::WriteError;
-use quorate_node::genesis_file::{self, GenesisFileError};
+use quorate_files::WriteError;
+use quorate_files::genesis_file::{self, GenesisFileError};
 use quorate_types::{
     Allocation, AssetId, CommitteeError, Epoch, Execution, Genesis, GenesisAsset, GenesisError,
     IdentityKey, Member, RuleParameters, RulesNumber, ShardId, ThresholdKey,

@@ -4,9 +4,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use quorate_crypto::{IdentitySecret, ShareSecret};
-use quorate_node::config::Config;
-use quorate_node::files::WriteError;
-use quorate_node::keystore::{
+use quorate_files::WriteError;
+use quorate_files::config::Config;
+use quorate_files::keystore::{
     KeyKind, Keystore, KeystoreError, MalformedKeystore, Passphrase, PublicKey, ScryptCost, Secrets,
 };
 use rand_chacha::ChaCha20Rng;
@@ -306,7 +306,7 @@ fn key_stores_of_other_programs_are_read_or_refused_by_name() {
 /// Erasable key stores.
 mod erasable {
     use quorate_crypto::pvss::EncryptionSecret;
-    use quorate_node::keystore::{SEALING_SUFFIX, erase, rotate};
+    use quorate_files::keystore::{SEALING_SUFFIX, erase, rotate};
 
     use super::*;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorate_node::config::{Config, KEYS};
+use quorate_files::config::{Config, KEYS};
 use toml::Table;
 
-const MANUAL: &str = include_str!("../../../../../docs/configuration.md");
+const MANUAL: &str = include_str!("../../../../docs/configuration.md");
 
 #[test]
 fn the_manual_has_every_key_with_its_default() {

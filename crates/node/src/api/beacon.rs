@@ -18,6 +18,7 @@ use tonic::{Request, Response};
 
 use super::ledger::QUERY_MESSAGE_BYTES_MAX;
 use super::source::{LedgerView, internal};
+use crate::tasks;
 
 /// The service of a beacon's chain.
 #[derive(Debug)]
@@ -45,7 +46,7 @@ impl<V: LedgerView> BeaconService for BeaconApi<V> {
         // All of the engine is read, off the calling thread.
         let snapshot = state.snapshot;
         let read = move || snapshot.beacon().map(|beacon| beacon.with(describe));
-        let read = tokio::task::spawn_blocking(read).await;
+        let read = tasks::blocking(read).await;
         let described = read.map_err(|_| Fault::shutting_down())?;
         let mut answer = described.map_err(|error| internal(&error))?;
         answer.certificate = Some((&state.certificate).into());

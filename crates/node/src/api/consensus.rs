@@ -130,7 +130,7 @@ fn callers(committee: &Committee, traffic: Traffic) -> Arc<[Caller]> {
 
 /// Who calls: from the connection's certificate.
 fn caller<T>(request: &Request<T>) -> Result<PeerIdentity, Fault> {
-    let identity = request.extensions().get::<PeerIdentity>();
+    let identity = PeerIdentity::of(request.extensions());
     identity.copied().ok_or_else(Fault::unauthenticated_peer)
 }
 

@@ -11,6 +11,7 @@ use quorate_types::{
 use tonic::Code;
 
 use super::source::{LedgerView, RETRY_NOT_READY, TransactionStatus, internal};
+use crate::tasks;
 
 /// What a request asks for.
 pub(super) async fn prove<V: LedgerView>(
@@ -149,7 +150,7 @@ async fn shard_key<V: LedgerView>(view: &V, shard: ShardId) -> Result<Vec<u8>, F
     }
     let state = view.certified_state().await?;
     // All of the engine is read, off the calling thread.
-    let read = tokio::task::spawn_blocking(move || {
+    let read = tasks::blocking(move || {
         let prove = |beacon: &Beacon<CryptoVerifier>| {
             EpochProof::new(beacon.record(), &state.certificate, shard)
         };

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::source::ViewError;
+use crate::tasks;
 use crate::time::unix_millis;
 
 /// How far the caller's clock may be ahead of this one, in milliseconds.
@@ -76,7 +77,7 @@ pub(super) async fn find(
         }
     }
     let view = Arc::clone(view);
-    let read = tokio::task::spawn_blocking(move || view.signature(round));
+    let read = tasks::blocking(move || view.signature(round));
     let found = read.await.unwrap_or(Err(ViewError::Stopped))?;
     Ok(found.map(|signature| (round, signature)))
 }

@@ -30,6 +30,7 @@ use super::source::{LedgerView, Operator, Submitter};
 use super::submit::SubmitApi;
 use crate::net::{
     ClientListener, Clients, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, ServeError, attended,
+    serve_connections,
 };
 
 /// Most clients connected at once; fewer where files run short.
@@ -44,6 +45,8 @@ const PENDING_RESETS_MAX: usize = 32;
 const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 /// HTTP/2 window of one connection.
 const CONNECTION_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
+/// Longest frame that a client may send: a batch in the usual frames of 16 KiB takes a call to the system for each.
+const FRAME_BYTES_MAX: u32 = 64 * 1024;
 
 /// Times of the public services.
 #[derive(Clone, Copy, Debug)]
@@ -231,8 +234,9 @@ async fn serve(
         .http2_keepalive_timeout(Some(KEEPALIVE_TIMEOUT))
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+        .max_frame_size(FRAME_BYTES_MAX)
         .add_routes(services);
-    let server = router.serve_with_incoming_shutdown(clients.into_stream(), async move {
+    let shutdown = Box::pin(async move {
         shutdown.await;
         if let Some(file) = file {
             // One that stays is taken over by the next start.
@@ -240,6 +244,6 @@ async fn serve(
         }
         stop.start();
     });
-    // Boxed: the server's state would make every caller's future large.
-    Ok(until_drained(Box::pin(server), drain).await?)
+    let server = serve_connections(router, clients.into_stream(), shutdown);
+    Ok(until_drained(server, drain).await?)
 }

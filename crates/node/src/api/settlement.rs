@@ -35,6 +35,7 @@ use super::serve::ApiOptions;
 use super::source::{AccountView, Facts, Head, ViewError, internal};
 use super::stream::Subscription;
 use super::token::{Page, Paged, page_size, resume_within};
+use crate::tasks;
 
 pub(super) use messages::outlook_message;
 
@@ -119,7 +120,7 @@ impl SettlementApi {
         look: impl FnOnce(&mut Market) -> T + Send + 'static,
     ) -> Result<T, Fault> {
         let market = self.view.market();
-        let looked = tokio::task::spawn_blocking(move || market.with(look)).await;
+        let looked = tasks::blocking(move || market.with(look)).await;
         looked.map_err(|_| Fault::shutting_down())
     }
 

@@ -16,6 +16,7 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tonic::Status;
 
 use super::drain::Drain;
+use crate::tasks;
 
 /// Events read ahead of a subscriber.
 pub(super) const READ_AHEAD: usize = 16;
@@ -83,7 +84,7 @@ where
         sender: sender.clone(),
         patience,
     });
-    tokio::spawn(async move {
+    tasks::spawn(async move {
         let fault = tokio::select! {
             fault = task => fault,
             () = sender.closed() => return,

@@ -21,7 +21,9 @@ use tonic::{Request, Response, Status};
 use super::deadline::client_deadline;
 use super::drain::Drain;
 use super::settlement::outlook_message;
-use super::source::{Accepted, LedgerView, OutcomeView, Submitter, TransactionStatus, internal};
+use super::source::{
+    Accepted, LedgerView, OutcomeView, SubmitError, Submitter, TransactionStatus, internal,
+};
 
 /// Most transactions of one batch: more only delays the first one's answer.
 pub const BATCH_TRANSACTIONS_MAX: usize = 4_096;
@@ -166,9 +168,18 @@ impl<V: LedgerView, S: Submitter> SubmitService for SubmitApi<V, S> {
             return Err(internal(&ResultCount).into());
         }
         let mut submitted = submitted.into_iter();
+        // Under overload thousands are refused for one reason, which is put into words once.
+        let mut refusal: Option<(SubmitError, SubmitResult)> = None;
         let results = checks.into_iter().map(|check| {
-            let submit = |()| Ok(submitted.next().expect("one result for each that passed")?);
-            result_message(check.and_then(submit))
+            match check.map(|()| submitted.next().expect("one result for each that passed")) {
+                Err(fault) => result_message(Err(fault)),
+                Ok(Ok(accepted)) => result_message(Ok(accepted)),
+                Ok(Err(error)) => {
+                    refusal.take_if(|(before, _)| *before != error);
+                    let worded = || (error.clone(), result_message(Err(error.into())));
+                    refusal.get_or_insert_with(worded).1.clone()
+                }
+            }
         });
         Ok(Response::new(BatchSubmitTransactionsResponse {
             results: results.collect(),

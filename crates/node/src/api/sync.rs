@@ -106,7 +106,7 @@ impl<S: SyncSource> SyncApi<S> {
 
 /// Refuses callers that did not prove to be members.
 fn require_member<T>(request: &Request<T>) -> Result<(), Fault> {
-    let identity = request.extensions().get::<PeerIdentity>();
+    let identity = PeerIdentity::of(request.extensions());
     let member = identity.filter(|identity| !identity.is_guest);
     member.map(|_| ()).ok_or_else(Fault::unauthenticated_peer)
 }

@@ -19,7 +19,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Response, Status};
 
 use super::Trouble;
-use crate::net::{Authorities, AuthoritiesError, KEEPALIVE_TIMEOUT, connector};
+use crate::net::{Authorities, AuthoritiesError, Connector, KEEPALIVE_TIMEOUT};
 
 /// How long an answer may take, and connecting before it.
 const ANSWER: Duration = Duration::from_secs(3);
@@ -58,7 +58,7 @@ pub fn reach(
             Some(authorities) => authorities.secure(endpoint)?,
             None => endpoint,
         };
-        let channel = endpoint.connect_with_connector_lazy(connector());
+        let channel = Connector::tcp().lazily(&endpoint);
         Ok(Remote::new(url.clone(), channel))
     };
     endpoints.iter().map(remote).collect()

@@ -4,13 +4,13 @@ use std::io;
 use std::path::PathBuf;
 
 use quorate_dkg::{KeyHolderError, RecoverError, TranscriptError};
+use quorate_files::WriteError;
+use quorate_files::address::ListenAddress;
+use quorate_files::keystore::KeystoreError;
 use quorate_store::disk::DiskError;
 use quorate_store::wal::WalError;
 use quorate_types::{CodecError, ThresholdKey, ValidatorIndex};
 
-use crate::address::ListenAddress;
-use crate::files::WriteError;
-use crate::keystore::KeystoreError;
 use crate::net::{ServeError, TlsError};
 
 /// Why a member of a ceremony cannot start or go on.

@@ -57,7 +57,7 @@ impl ExchangeApi {
 
     /// Who calls, about this ceremony. One who runs another is told so, and remembered.
     fn caller<T>(&self, request: &Request<T>, ceremony: &[u8]) -> Result<ValidatorIndex, Fault> {
-        let identity = request.extensions().get::<PeerIdentity>();
+        let identity = PeerIdentity::of(request.extensions());
         let caller = identity.ok_or_else(Fault::unauthenticated_peer)?.index;
         let other = CeremonyId(fixed_bytes(ceremony, "ceremony_id")?);
         let own = self.shared.ceremony.id();

@@ -6,6 +6,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use quorate_dkg::{MemberSet, Record};
+use quorate_files::{Audience, Existing, write_file};
 use quorate_store::disk::{Disk, DiskError, OsDisk};
 use quorate_store::wal::{RecordRef, Wal, WalError, WalOptions};
 use quorate_types::{
@@ -13,7 +14,6 @@ use quorate_types::{
 };
 
 use super::error::CeremonyError;
-use crate::files::{Audience, Existing, write_file};
 
 /// Directory with the log.
 const LOG_DIRECTORY: &str = "log";

@@ -7,6 +7,7 @@ use std::thread::JoinHandle;
 
 use futures_util::future::BoxFuture;
 use quorate_dkg::{Ceremony, Engine, KeyHolder, Role};
+use quorate_files::address::ListenAddress;
 use quorate_types::{IdentityKey, ValidatorIndex};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
@@ -23,10 +24,10 @@ use super::shared::{Event, Order, Queues, Shared};
 use super::status::CeremonyStatus;
 use super::worker::Worker;
 use super::{CeremonyConfig, CeremonySecrets, Until};
-use crate::address::ListenAddress;
 use crate::api::{Drain, Health, serve_ceremony_admin};
 use crate::net::{ClientListener, PeerTls, ServeError, TlsError, peer_channel, serve_members};
 use crate::open_files;
+use crate::tasks;
 
 /// Where a member listens.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -165,12 +166,12 @@ impl CeremonyNode {
             }
             let channel = peer_channel(tls, index, address)?;
             let peer = Peer::new(index, channel, Arc::clone(&self.shared));
-            self.servers.push(tokio::spawn(peer.clone().follow()));
+            self.servers.push(tasks::spawn(peer.clone().follow()));
             peers.push(Some(peer));
         }
         let shared = Arc::clone(&self.shared);
         self.servers
-            .push(tokio::spawn(run_fetches(fetches, peers, shared)));
+            .push(tasks::spawn(run_fetches(fetches, peers, shared)));
         Ok(())
     }
 
@@ -186,12 +187,12 @@ impl CeremonyNode {
             stop.cancelled_owned(),
         );
         self.servers
-            .push(tokio::spawn(watched(served, Arc::clone(&self.shared))));
+            .push(tasks::spawn(watched(served, Arc::clone(&self.shared))));
 
         let health = Health::of_ceremony().await;
         let shared = Arc::clone(&self.shared);
         let serving = health.clone();
-        self.servers.push(tokio::spawn(async move {
+        self.servers.push(tasks::spawn(async move {
             tokio::select! {
                 () = shared.stop.cancelled() => {}
                 () = shared.completed() => serving.set_serving(true).await,
@@ -203,7 +204,7 @@ impl CeremonyNode {
         let served =
             async move { serve_ceremony_admin(admin, service, &health, &drain, stop).await };
         self.servers
-            .push(tokio::spawn(watched(served, Arc::clone(&self.shared))));
+            .push(tasks::spawn(watched(served, Arc::clone(&self.shared))));
     }
 
     /// Where the member listens.
@@ -260,7 +261,7 @@ impl CeremonyNode {
         self.shared.tell(Event::Stop);
         let _ = self.shared.orders.send(Order::Stop);
         let threads = std::mem::take(&mut self.threads);
-        let joined = tokio::task::spawn_blocking(move || {
+        let joined = tasks::blocking(move || {
             for (name, thread) in threads {
                 thread
                     .join()

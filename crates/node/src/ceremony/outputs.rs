@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use quorate_crypto::ShareSecret;
 use quorate_dkg::{DealerEvidence, Keys, Transcript};
+use quorate_files::keystore::{Keystore, Passphrase, PublicKey, ScryptCost};
+use quorate_files::{Audience, Existing, WriteError, write_file};
 use quorate_types::{Decode, Encode, ThresholdKey, ValidatorIndex};
 use rand_core::CryptoRng;
 use serde::Serialize;
 
 use super::error::CeremonyError;
-use crate::files::{Audience, Existing, WriteError, write_file};
-use crate::keystore::{Keystore, Passphrase, PublicKey, ScryptCost};
 
 /// The share, sealed.
 pub const SHARE_FILE: &str = "share.json";

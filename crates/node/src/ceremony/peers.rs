@@ -40,7 +40,7 @@ const MESSAGE_BYTES_MAX: usize = DEALING_BYTES_MAX as usize + 256;
 #[derive(Clone)]
 pub(super) struct Peer {
     index: ValidatorIndex,
-    client: CeremonyExchangeServiceClient<Channel>,
+    client: CeremonyExchangeServiceClient,
     shared: Arc<Shared>,
     room: Arc<Semaphore>,
     /// The next position to read in its outbox.

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::error::CeremonyError;
 use super::status::{CeremonyPeer, CeremonyResult, CeremonyStatus};
+use crate::tasks;
 
 /// What the thread of the engine reacts to.
 pub(super) enum Event {
@@ -245,7 +246,7 @@ impl Shared {
         let ceremony = Arc::clone(&self.ceremony);
         let compute = async move {
             let roots = move || dealing.roots(&ceremony, &Sequential).unwrap_or_default();
-            let computed = tokio::task::spawn_blocking(roots).await;
+            let computed = tasks::blocking(roots).await;
             computed.unwrap_or_default().into()
         };
         self.roots.get_or_init(|| compute).await.clone()

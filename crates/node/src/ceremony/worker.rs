@@ -8,6 +8,7 @@ use bytes::Bytes;
 use quorate_crypto::ShareSecret;
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_dkg::{Input, Job, KeyHolder, Outcome, SignedDealing, VALIDATED_TOGETHER};
+use quorate_files::keystore::{Passphrase, ScryptCost};
 use quorate_types::{DomainTag, Signature, ValidatorIndex};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
@@ -18,7 +19,6 @@ use super::outputs;
 use super::parallel::RayonParallel;
 use super::shared::{Event, Order, Shared};
 use super::status::CeremonyResult;
-use crate::keystore::{Passphrase, ScryptCost};
 
 /// The thread's own state.
 pub(super) struct Worker {

@@ -34,7 +34,7 @@ pub(super) fn bounded(services: Routes, members: usize) -> Routes {
 }
 
 async fn call(State(places): State<Places>, request: Request, next: Next) -> Response {
-    let peer = request.extensions().get::<PeerIdentity>();
+    let peer = PeerIdentity::of(request.extensions());
     let Some(places) = peer.and_then(|peer| places.get(peer.index.position())) else {
         return Status::from(Fault::unauthenticated_peer()).into_http();
     };

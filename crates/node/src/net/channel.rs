@@ -1,19 +1,17 @@
 //! Dialling a peer.
 
-use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use hyper_util::rt::TokioIo;
 use quorate_rpc::peer::v1::consensus_service_client::ConsensusServiceClient;
 use quorate_types::ValidatorIndex;
 use tokio::io::BufReader;
 use tokio_rustls::TlsConnector;
-use tonic::transport::{Channel, Endpoint, Uri};
-use tower::service_fn;
+use tonic::transport::{Channel, Endpoint};
 
+use super::connector::Connector;
 use super::dial::{Names, Unreachable, connect, dial, system_names};
 use super::error::TlsError;
 use super::tls::PeerTls;
@@ -62,7 +60,7 @@ pub fn peer_channel_by(
     let address: Arc<str> = address.into();
     // The same mistake is met at every try, and told once.
     let told = Arc::new(AtomicBool::new(false));
-    let reach = service_fn(move |_: Uri| {
+    let reach = Connector::new(move |_| {
         let (connector, network, address) = (connector.clone(), network.clone(), address.clone());
         let (names, told) = (names.clone(), told.clone());
         async move {
@@ -81,12 +79,11 @@ pub fn peer_channel_by(
             {
                 tracing::warn!(%address, "{wrong}");
             }
-            let stream = reached.map_err(Unreachable::into_io)?;
-            Ok::<_, io::Error>(TokioIo::new(stream))
+            reached.map_err(Unreachable::into_io)
         }
     });
     // The URI serves as the HTTP/2 authority only: the connector knows where to go.
-    let channel = Endpoint::from_static("http://peer.quorate.internal")
+    let endpoint = Endpoint::from_static("http://peer.quorate.internal")
         .tcp_keepalive(Some(TCP_KEEPALIVE))
         .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
         .keep_alive_timeout(KEEPALIVE_TIMEOUT)
@@ -94,14 +91,13 @@ pub fn peer_channel_by(
         .initial_stream_window_size(PEER_STREAM_WINDOW_BYTES)
         .initial_connection_window_size(PEER_CONNECTION_WINDOW_BYTES)
         .max_frame_size(FRAME_BYTES_MAX)
-        .buffer_size(BUFFERED_REQUESTS)
-        .connect_with_connector_lazy(reach);
-    Ok(channel)
+        .buffer_size(BUFFERED_REQUESTS);
+    Ok(reach.lazily(&endpoint))
 }
 
 /// A client of a peer's service with the limits that the service keeps.
 #[must_use]
-pub fn peer_client(channel: Channel) -> ConsensusServiceClient<Channel> {
+pub fn peer_client(channel: Channel) -> ConsensusServiceClient {
     ConsensusServiceClient::new(channel)
         .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX)

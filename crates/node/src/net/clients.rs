@@ -12,11 +12,8 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::middleware::{Next, from_fn};
 use axum::response::Response;
-use axum::serve::Listener;
-use futures_util::Stream;
-use futures_util::stream::unfold;
+use futures_util::stream::{BoxStream, unfold};
 use http_body_util::BodyExt;
-use tokio::net::{TcpStream, UnixStream};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tokio_util::either::Either;
@@ -25,16 +22,13 @@ use tonic::service::Routes;
 
 use super::accept::Accepting;
 use super::listener::ClientListener;
-use super::tracked::Tracked;
+use super::tracked::{Caller, Tracked};
 use crate::open_files;
 
 /// Who has asked for nothing for less than this is not sent away: requests may be on their way.
 const QUIET_LEAST: Duration = Duration::from_secs(1);
 /// How often it is looked whether somebody can be sent away by now, and whether files run short.
 const LOOK: Duration = Duration::from_millis(250);
-
-/// A client's connection. Handlers find its [`Client`] in a request's extensions.
-pub(crate) type ClientStream = Tracked<Either<TcpStream, UnixStream>, Arc<Client>, Place>;
 
 /// A listener for clients.
 pub(crate) struct Clients {
@@ -97,20 +91,13 @@ impl Clients {
     }
 
     /// The clients that come, one after the other.
-    pub(crate) fn into_stream(self) -> impl Stream<Item = io::Result<ClientStream>> {
-        unfold(self, |mut clients| async move {
-            let (client, ()) = clients.accept().await;
-            Some((Ok(client), clients))
-        })
+    pub(crate) fn into_stream(self) -> BoxStream<'static, io::Result<Tracked>> {
+        Box::pin(unfold(self, |mut clients| async move {
+            Some((Ok(clients.accept().await), clients))
+        }))
     }
-}
 
-impl Listener for Clients {
-    type Io = ClientStream;
-    /// Nobody is told where clients come from.
-    type Addr = ();
-
-    async fn accept(&mut self) -> (ClientStream, ()) {
+    async fn accept(&mut self) -> Tracked {
         loop {
             let accepted = timeout(LOOK, self.accepting.next()).await;
             let Ok(Some(stream)) = accepted else {
@@ -126,12 +113,8 @@ impl Listener for Clients {
             };
             let (client, place) = self.places.take(short).await;
             let sent_away = client.sent_away.clone();
-            return (Tracked::new(stream, client, place).until(sent_away), ());
+            return Tracked::new(stream, client, place).until(sent_away);
         }
-    }
-
-    fn local_addr(&self) -> io::Result<()> {
-        Ok(())
     }
 }
 
@@ -222,7 +205,7 @@ pub(crate) fn attended(services: Routes) -> Routes {
 }
 
 async fn call(request: Request, next: Next) -> Response {
-    let call = request.extensions().get::<Arc<Client>>().map(Call::new);
+    let call = Caller::of::<Arc<Client>>(request.extensions()).map(Call::new);
     next.run(request).await.map(|body| {
         Body::new(body.map_frame(move |frame| {
             let _running = &call;

@@ -3,18 +3,14 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use hyper_util::rt::TokioIo;
-use tokio::net::{TcpStream, UnixStream, lookup_host};
+use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{sleep, timeout};
-use tonic::transport::Uri;
-use tower::{Service, service_fn};
 
 use super::HANDSHAKE_TIMEOUT;
 
@@ -31,36 +27,6 @@ pub type Names =
 #[must_use]
 pub fn system_names() -> Names {
     Arc::new(|address| Box::pin(async move { Ok(lookup_host(address).await?.collect()) }))
-}
-
-/// A connector for endpoints of clients: any of the addresses that a host has.
-#[must_use]
-pub fn connector()
--> impl Service<Uri, Response = TokioIo<TcpStream>, Error = io::Error, Future: Send> + Clone + Send
-{
-    let names = system_names();
-    service_fn(move |uri: Uri| {
-        let names = names.clone();
-        async move {
-            let host = uri.host().unwrap_or_default();
-            let secured = uri.scheme_str() == Some("https");
-            let port = uri.port_u16().unwrap_or(if secured { 443 } else { 80 });
-            let connected = dial(&names, &format!("{host}:{port}"), connect).await;
-            Ok(TokioIo::new(connected.map_err(Unreachable::into_io)?))
-        }
-    })
-}
-
-/// A connector for endpoints behind a socket in the file system, whatever their address says.
-#[must_use]
-pub fn socket_connector(
-    path: PathBuf,
-) -> impl Service<Uri, Response = TokioIo<UnixStream>, Error = io::Error, Future: Send> + Clone + Send
-{
-    service_fn(move |_: Uri| {
-        let path = path.clone();
-        async move { UnixStream::connect(path).await.map(TokioIo::new) }
-    })
 }
 
 /// One connection, over which small messages leave at once.

@@ -15,14 +15,16 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::Extensions;
 use tonic::service::Routes;
 use tonic::transport::Server;
 
 use super::accept::Accepting;
 use super::calls;
 use super::error::ServeError;
+use super::server::serve_connections;
 use super::tls::PeerTls;
-use super::tracked::Tracked;
+use super::tracked::{Caller, Tracked};
 use super::{HANDSHAKE_TIMEOUT, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT};
 use crate::api::{ConsensusApi, Drain, PeerSource, SyncApi, SyncSource, until_drained};
 
@@ -38,7 +40,7 @@ const STREAMS_PER_CONNECTION_MAX: u32 = 16;
 /// HTTP/2 window of one connection, and of one call, towards this node: requests of peers are short.
 const REQUEST_WINDOW_BYTES: u32 = 256 * 1024;
 
-/// Who is on the other end of a connection, proved by its certificate. Handlers find it in a request's extensions.
+/// Who is on the other end of a connection, proved by its certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerIdentity {
     /// Its index in the committee; that of a guest comes after all members'.
@@ -49,6 +51,13 @@ pub struct PeerIdentity {
     pub identity: IdentityKey,
     /// Where it came from.
     pub address: SocketAddr,
+}
+
+impl PeerIdentity {
+    /// Who made the request with these extensions, if it came to a listener for peers.
+    pub(crate) fn of(request: &Extensions) -> Option<&Self> {
+        Caller::of(request)
+    }
 }
 
 /// Serves the other members of the committee, and guests, until `shutdown` resolves and the running calls are over.
@@ -84,24 +93,24 @@ pub(crate) async fn serve_members(
     let mut acceptor = JoinSet::new();
     acceptor.spawn(accept(listener, tls, accepted));
     let stop = drain.clone();
-    let server = Server::builder()
+    let router = Server::builder()
         .initial_stream_window_size(REQUEST_WINDOW_BYTES)
         .initial_connection_window_size(REQUEST_WINDOW_BYTES)
         .max_concurrent_streams(STREAMS_PER_CONNECTION_MAX)
         .http2_keepalive_interval(Some(KEEPALIVE_INTERVAL))
         .http2_keepalive_timeout(Some(KEEPALIVE_TIMEOUT))
-        .add_routes(services)
-        .serve_with_incoming_shutdown(ReceiverStream::new(incoming), async move {
-            shutdown.await;
-            stop.start();
-        });
-    let served = until_drained(Box::pin(server), &drain).await;
+        .add_routes(services);
+    let shutdown = Box::pin(async move {
+        shutdown.await;
+        stop.start();
+    });
+    let server = serve_connections(router, Box::pin(ReceiverStream::new(incoming)), shutdown);
+    let served = until_drained(server, &drain).await;
     acceptor.shutdown().await;
     Ok(served?)
 }
 
-type PeerStream = Tracked<TlsStream<TcpStream>, PeerIdentity, Seat>;
-type Accepted = Result<PeerStream, io::Error>;
+type Accepted = Result<Tracked, io::Error>;
 
 /// Accepts connections and hands on those that prove to be a member's.
 async fn accept(listener: TcpListener, tls: Arc<PeerTls>, accepted: mpsc::Sender<Accepted>) {

@@ -6,11 +6,11 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use quorate_files::address::ListenAddress;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixSocket, UnixStream};
 use tokio_util::either::Either;
 
 use super::accept::Accept;
-use crate::address::ListenAddress;
 
 /// Connections that the system keeps until they are accepted.
 const BACKLOG: u32 = 1_024;

@@ -1,12 +1,15 @@
 //! A connection with what is known about it and what it holds.
 
+use std::any::Any;
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
+use tonic::Extensions;
 use tonic::transport::server::Connected;
 
 use super::HANDSHAKE_TIMEOUT;
@@ -14,13 +17,28 @@ use super::HANDSHAKE_TIMEOUT;
 /// Bytes with which every client begins: the preface of HTTP/2. Nor is a useful request of HTTP/1 shorter.
 const PREFACE_BYTES: usize = 24;
 
-/// A connection that tells `I` to handlers and gives `G` back when it is dropped. The other side must begin within
+/// A connection of any kind: servers and clients are compiled once for all of them.
+pub(super) trait Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send + 'static> Stream for T {}
+
+/// Who is on the other end, of whichever type its listener knows that by.
+#[derive(Clone)]
+pub(crate) struct Caller(Arc<dyn Any + Send + Sync>);
+
+impl Caller {
+    /// Who made a request, if its listener knows callers as `T`.
+    pub(super) fn of<T: Any>(request: &Extensions) -> Option<&T> {
+        request.get::<Self>()?.0.downcast_ref()
+    }
+}
+
+/// A connection that tells its [`Caller`] to handlers and gives a guard back when it is dropped. The other side must begin within
 /// [`HANDSHAKE_TIMEOUT`]; to the server it looks as if one that does not had hung up.
-#[derive(Debug)]
-pub(crate) struct Tracked<T, I, G> {
-    stream: T,
-    info: I,
-    _guard: G,
+pub(crate) struct Tracked {
+    stream: Box<dyn Stream>,
+    caller: Caller,
+    _guard: Box<dyn Send>,
     /// Until it has begun.
     beginning: Option<Beginning>,
     sent_away: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
@@ -32,12 +50,16 @@ struct Beginning {
     time: Pin<Box<Sleep>>,
 }
 
-impl<T, I, G> Tracked<T, I, G> {
-    pub(crate) fn new(stream: T, info: I, guard: G) -> Self {
+impl Tracked {
+    pub(super) fn new(
+        stream: impl Stream,
+        caller: impl Any + Send + Sync,
+        guard: impl Send + 'static,
+    ) -> Self {
         Self {
-            stream,
-            info,
-            _guard: guard,
+            stream: Box::new(stream),
+            caller: Caller(Arc::new(caller)),
+            _guard: Box::new(guard),
             beginning: Some(Beginning {
                 bytes_left: PREFACE_BYTES,
                 time: Box::pin(sleep(HANDSHAKE_TIMEOUT)),
@@ -63,15 +85,15 @@ impl<T, I, G> Tracked<T, I, G> {
     }
 }
 
-impl<T, I: Clone + Send + Sync + 'static, G> Connected for Tracked<T, I, G> {
-    type ConnectInfo = I;
+impl Connected for Tracked {
+    type ConnectInfo = Caller;
 
-    fn connect_info(&self) -> I {
-        self.info.clone()
+    fn connect_info(&self) -> Caller {
+        self.caller.clone()
     }
 }
 
-impl<T: AsyncRead + Unpin, I: Unpin, G: Unpin> AsyncRead for Tracked<T, I, G> {
+impl AsyncRead for Tracked {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -93,7 +115,7 @@ impl<T: AsyncRead + Unpin, I: Unpin, G: Unpin> AsyncRead for Tracked<T, I, G> {
     }
 }
 
-impl<T: AsyncWrite + Unpin, I: Unpin, G: Unpin> AsyncWrite for Tracked<T, I, G> {
+impl AsyncWrite for Tracked {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

@@ -28,6 +28,7 @@ use crate::api::{
     StoreSizes, SyncSource, TransactionStatus, ViewError,
 };
 use crate::conviction::Conviction;
+use crate::tasks;
 
 /// One validator, behind all services.
 pub(crate) struct Service {
@@ -70,7 +71,7 @@ pub(super) async fn read<T: Send + 'static>(
     read: impl FnOnce(&Shared) -> Result<T, ViewError> + Send + 'static,
 ) -> Result<T, ViewError> {
     let shared = Arc::clone(shared);
-    tokio::task::spawn_blocking(move || read(&shared))
+    tasks::blocking(move || read(&shared))
         .await
         .unwrap_or(Err(ViewError::Stopped))
 }

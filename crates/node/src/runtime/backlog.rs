@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use quorate_types::Timestamp;
 
-/// How long what is taken may wait until it is executed, in microseconds: longer than a busy committee takes for a commit, or it would
-/// run dry.
-const WAIT_MOST: u64 = 600_000;
+/// How long what is taken may wait in queues, in microseconds. The way to a commit comes on top, for which twice the quickest that was
+/// seen is allowed: with less than that, a committee whose members are far apart would run dry.
+const QUEUED_MOST: u64 = 300_000;
 /// So much may wait in any case: an idle chain does not show what it can do.
 const ALWAYS: u64 = 1_000 * 512;
 /// What a transaction counts for besides its bytes.
@@ -40,6 +40,8 @@ struct State {
     executed: Option<u64>,
     /// When that was so much.
     at: Timestamp,
+    /// The least time that a transaction took to be executed, in microseconds.
+    quickest: Option<u64>,
 }
 
 /// Transactions that are being checked. They are in the pool, or refused, once this is dropped.
@@ -99,9 +101,11 @@ impl Backlog {
         self.state().proposed -= weight;
     }
 
-    /// So much of an own block was executed.
-    pub(crate) fn execute(&self, now: Timestamp, weight: u64) {
+    /// So much of an own block was executed, the last of which had `arrived` then.
+    pub(crate) fn execute(&self, now: Timestamp, weight: u64, arrived: Timestamp) {
         let mut state = self.state();
+        let took = now.micros_since(arrived);
+        state.quickest = Some(state.quickest.map_or(took, |least| least.min(took)));
         state.proposed -= weight;
         let before = state.executed_at(now).unwrap_or_default();
         (state.executed, state.at) = (Some(before + weight), now);
@@ -131,8 +135,9 @@ impl State {
     /// How much may wait.
     fn most(&self, now: Timestamp) -> u64 {
         let executed = self.executed_at(now);
+        let wait = QUEUED_MOST + 2 * self.quickest.unwrap_or_default();
         executed.map_or(u64::MAX, |executed| {
-            (executed.saturating_mul(WAIT_MOST) / MEMORY).max(ALWAYS)
+            (executed.saturating_mul(wait) / MEMORY).max(ALWAYS)
         })
     }
 
@@ -183,20 +188,21 @@ mod tests {
         (checked.count(), busy)
     }
 
-    /// Has a thousand transactions a second executed for some seconds.
-    fn busy() -> Backlog {
+    /// Has a thousand transactions a second executed for some seconds, each after so many microseconds.
+    fn busy(took: u64) -> Backlog {
         let backlog = Backlog::default();
-        for step in 1..=300 {
+        for step in 101..=400 {
             backlog.propose(10_000);
-            backlog.execute(Timestamp(step * 10_000), 10_000);
+            let now = step * 10_000;
+            backlog.execute(Timestamp(now), 10_000, Timestamp(now - took));
         }
         backlog
     }
 
     #[test]
     fn what_waits_is_bounded_by_time() {
-        let backlog = busy();
-        let now = 3_000_000;
+        let backlog = busy(150_000);
+        let now = 4_000_000;
         let (count, refused) = admitted(&backlog, now, 1, 5_000);
         assert!(
             (580..=620).contains(&count),
@@ -219,10 +225,24 @@ mod tests {
     }
 
     #[test]
+    fn a_long_way_to_the_commit_is_allowed_for_and_a_long_queue_is_not() {
+        let now = 4_000_000;
+        let (far, _) = admitted(&busy(800_000), now, 1, 5_000);
+        assert!(
+            (1_850..=1_950).contains(&far),
+            "800 are on their way: {far}"
+        );
+        let near = busy(150_000);
+        let (before, _) = admitted(&near, now, 1, 5_000);
+        near.execute(Timestamp(now), 0, Timestamp(0));
+        assert_eq!(admitted(&near, now, 1, 5_000).0, before);
+    }
+
+    #[test]
     fn an_idle_chain_takes_what_comes_at_once_and_a_slow_one_some() {
         let new = Backlog::default();
         assert_eq!(admitted(&new, 0, 1 << 40, 5_000), (5_000, None));
-        let backlog = busy();
+        let backlog = busy(150_000);
         let later = 60_000_000;
         assert_eq!(admitted(&backlog, later, 0, 5_000), (5_000, None));
         let (count, refused) = admitted(&backlog, later, 1, 5_000);

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use quorate_consensus::VerifiedBlock;
+use quorate_files::config::Pruning;
 use quorate_store::disk::DiskFile;
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::{Position, WalError, WalReader};
@@ -17,7 +18,6 @@ use quorate_types::{BlockId, BlockRef, Encode, Round, ValidatorIndex};
 
 use super::error::NodeError;
 use super::pruning::{Cut, Floor, Segments};
-use crate::config::Pruning;
 
 /// Block reference (round and author big-endian, then id) to position in the log.
 pub(crate) const BLOCKS: Table = Table("blocks");

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_beacon::{Answer, Operation, Succession};
+use quorate_files::config::Config;
 use quorate_ledger::duties::epochs;
 use quorate_types::{
     Certificate, Committee, Decode, Duty, Encode, Epoch, EpochProof, Genesis, Height, IdentityKey,
@@ -22,9 +23,9 @@ use crate::carrier::{
     Anchors, Bundles, Draws, Errand, Home, Known, Outcome, Place, Remote, Reports, STEP, Standing,
     Trouble, Used, anchor, reach as reached,
 };
-use crate::config::Config;
 use crate::metrics::{ShardLabel, gauge};
 use crate::net::Authorities;
+use crate::tasks;
 
 /// How often to look how far the own state is: a part of a turn.
 const GLANCE: Duration = Duration::from_millis(50);
@@ -163,7 +164,7 @@ impl Own {
     /// As a client does, so that all is checked before anything waits for a block.
     async fn submit(&self, bytes: Vec<u8>) -> Result<(), SubmitError> {
         let shared = Arc::clone(&self.shared);
-        let submitted = tokio::task::spawn_blocking(move || shared.submit(vec![bytes.into()]));
+        let submitted = tasks::blocking(move || shared.submit(vec![bytes.into()]));
         let mut results = submitted.await.map_err(|_| SubmitError::Stopped)?;
         results.pop().unwrap_or(Err(SubmitError::Stopped)).map(drop)
     }

@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
+use quorate_files::WriteError;
 use quorate_ledger::duties::Pieces;
 use quorate_ledger::{ChunkError, LedgerError};
 use quorate_store::tables::{Tables, TablesError};
@@ -32,7 +33,6 @@ use quorate_validator::LoggedError;
 use super::archive::stored::STATE;
 use super::error::NodeError;
 use super::store::Owner;
-use crate::files::WriteError;
 
 pub use export::export;
 pub use import::{ExportedState, FileSummary, check_file, import, read_state};

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_crypto::{IdentitySecret, ShareSecret};
+use quorate_files::keystore::Secrets;
 use quorate_ledger::Snapshot;
 use quorate_ledger::duties::record::{Ceremony, Progress, Sitter};
 use quorate_ledger::duties::{Case, Owed, case, look_ahead, owed, owed_to_lost, progress};
@@ -24,8 +25,8 @@ use super::seats::{
 use super::shared::Shared;
 use crate::ceremony::generator;
 use crate::kept::Kept;
-use crate::keystore::Secrets;
 use crate::metrics::gauge;
+use crate::tasks;
 
 /// Pause between two looks at the state.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -68,7 +69,7 @@ enum Said {
 pub(crate) async fn run(mut dealer: Dealer, stop: CancellationToken) {
     let mut head = dealer.shared.head.subscribe();
     loop {
-        let looked = tokio::task::spawn_blocking(move || {
+        let looked = tasks::blocking(move || {
             if let Err(error) = dealer.step() {
                 dealer.tell(format!("the change of the committee: {error}"));
             }

@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 
 use quorate_consensus::BlockError;
+use quorate_files::WriteError;
+use quorate_files::address::ListenAddress;
 use quorate_ledger::LedgerError;
 use quorate_store::disk::DiskError;
 use quorate_store::tables::TablesError;
@@ -12,8 +14,6 @@ use quorate_validator::{KeyError, LoggedError, ProposalError};
 
 use super::rival::RivalError;
 use super::room::Passing;
-use crate::address::ListenAddress;
-use crate::files::WriteError;
 use crate::net::AuthoritiesError;
 use crate::started::StartedError;
 
@@ -25,13 +25,13 @@ pub enum NodeError {
     Genesis(#[from] GenesisError),
     /// The genesis file is refused.
     #[error(transparent)]
-    GenesisFile(Box<crate::genesis_file::GenesisFileError>),
+    GenesisFile(Box<quorate_files::genesis_file::GenesisFileError>),
     /// The keys do not fit the committee.
     #[error("keys: {0}")]
     Keys(#[from] KeyError),
     /// A key that the validator makes for itself cannot be kept, or opened.
     #[error(transparent)]
-    Kept(#[from] crate::keystore::KeystoreError),
+    Kept(#[from] quorate_files::keystore::KeystoreError),
     /// The validator cannot ask for a seat.
     #[error("a seat in the next committee: {0}")]
     Seat(String),

@@ -137,7 +137,9 @@ pub(crate) fn run(
 }
 
 fn execute(ledger: &mut Ledger, commit: &Commit, shared: &Shared) -> Result<(), NodeError> {
-    let execution = ledger.execute_prepared(commit, shared.take_prepared(commit))?;
+    let blocks: Vec<_> = commit.references().collect();
+    let prepared = shared.preparation.take(&blocks, &ledger.snapshot());
+    let execution = ledger.execute_prepared(commit, prepared)?;
     let height = execution.header.height;
     let (mut arrivals, mut weight) = (Vec::new(), 0);
     for block in commit
@@ -149,8 +151,8 @@ fn execute(ledger: &mut Ledger, commit: &Commit, shared: &Shared) -> Result<(), 
         arrivals.extend(landed.arrivals);
         weight += landed.weight;
     }
-    if weight > 0 {
-        shared.backlog.execute(shared.now(), weight);
+    if let Some((arrived, _)) = arrivals.last() {
+        shared.backlog.execute(shared.now(), weight, *arrived);
     }
     let header = execution.header.clone();
     shared.points.executed(commit, &execution);
@@ -208,7 +210,7 @@ fn take_checkpoint(
     durable: Receiver<()>,
     shared: &Shared,
 ) -> Result<TablesItem, NodeError> {
-    shared.forget_prepared(checkpoint.gc_round);
+    shared.preparation.forget(checkpoint.gc_round);
     let replay_from = shared.blocks.replay_from(checkpoint.gc_round);
     let tail = shared.points.tail();
     Ok(TablesItem {

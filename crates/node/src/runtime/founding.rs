@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use quorate_beacon::DrawnSeats;
 use quorate_crypto::{IdentitySecret, ShareSecret};
+use quorate_files::address::check_reachable;
+use quorate_files::config::Config;
+use quorate_files::keystore::Secrets;
 use quorate_ledger::duties::Case;
 use quorate_ledger::duties::epochs::vouched;
 use quorate_ledger::duties::record::{Ceremony, Enrolments, Made, piece};
@@ -21,12 +24,9 @@ use super::error::NodeError;
 use super::seats::{Applicant, Pieces, address_of, kept, pieces, remember, share_of};
 use super::shared::Shared;
 use super::term;
-use crate::address::check_reachable;
 use crate::carrier::{Draws, Remote, reach};
 use crate::ceremony::generator;
-use crate::config::Config;
 use crate::kept::Kept;
-use crate::keystore::Secrets;
 use crate::net::Authorities;
 
 /// Pause between two looks at the beacon.

@@ -12,8 +12,10 @@ use tokio::net::TcpListener;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use tonic::transport::Channel;
+use tonic::transport::{Channel, Server};
 
+use quorate_files::address::ListenAddress;
+use quorate_files::config::Config;
 use quorate_types::{Committee, ValidatorIndex};
 
 use super::Addresses;
@@ -23,13 +25,14 @@ use super::inbox::{Arrival, Inbox};
 use super::peers::Peer;
 use super::shared::Shared;
 use super::{threads, watch};
-use crate::address::ListenAddress;
 use crate::api::{
     ApiOptions, ConsensusApi, Health, SyncApi, serve_admin, serve_http, serve_public,
 };
-use crate::config::Config;
 use crate::metrics::text;
-use crate::net::{ClientListener, Clients, PeerTls, ServeError, peer_channel, serve_peers};
+use crate::net::{
+    ClientListener, Clients, PeerTls, ServeError, peer_channel, serve_connections, serve_peers,
+};
+use crate::tasks;
 
 /// Most connections that read metrics at once.
 const METRICS_CONNECTIONS_MAX: usize = 64;
@@ -154,7 +157,7 @@ fn serving(
     server: impl Future<Output = Result<(), ServeError>> + Send + 'static,
 ) -> JoinHandle<()> {
     let shared = Arc::clone(shared);
-    tokio::spawn(async move {
+    tasks::spawn(async move {
         if let Err(error) = server.await {
             shared.fail(NodeError::Serve { what, error });
         }
@@ -187,8 +190,11 @@ pub(crate) fn serve_metrics(
     };
     let router = Router::new().route("/metrics", get(handler));
     let readers = Clients::new(listener, "readers of metrics", METRICS_CONNECTIONS_MAX);
-    tokio::spawn(async move {
-        let served = axum::serve(readers, router).with_graceful_shutdown(stop.cancelled_owned());
+    tasks::spawn(async move {
+        let router = Server::builder()
+            .accept_http1(true)
+            .add_routes(router.into());
+        let served = serve_connections(router, readers.into_stream(), Box::pin(stop.cancelled()));
         if let Err(error) = served.await {
             tracing::error!(%error, "the metrics listener ended");
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::MutexGuard;
 
 use bytes::Bytes;
+use quorate_files::seat;
 use quorate_ledger::duties::{self, epochs};
 use quorate_types::{
     CeremonyId, Commit, Consent, Consenting, Decode, Duty, Encode, Hash32, Height, IdentityKey,
@@ -14,7 +15,6 @@ use quorate_types::{
 use super::shared::Shared;
 use super::submit::RETRY_POOL;
 use crate::api::{Accepted, SubmitError};
-use crate::seat;
 
 /// How many heights a consent counts for: minutes. Who has to come for the turn may take that long, and what came to nothing is
 /// over then.

@@ -35,6 +35,7 @@ use crate::api::RANDOM_ROUNDS_MAX;
 use crate::journey::{self, Step};
 use crate::metrics::PeerLabel;
 use crate::net::{Allowance, Traffic, peer_client};
+use crate::tasks;
 
 /// First pause before a broken stream is opened again; doubles up to [`RETRY_MOST`].
 const RETRY_FIRST: Duration = Duration::from_millis(50);
@@ -54,8 +55,8 @@ const PROTOCOL_VERSION: u32 = 1;
 #[derive(Clone)]
 pub(crate) struct Peer {
     index: ValidatorIndex,
-    client: ConsensusServiceClient<Channel>,
-    sync: SyncServiceClient<Channel>,
+    client: ConsensusServiceClient,
+    sync: SyncServiceClient,
     shared: Arc<Shared>,
     inbox: Inbox,
     /// The version of its program that it told last.
@@ -564,7 +565,7 @@ impl Peer {
             return;
         }
         let shared = Arc::clone(&self.shared);
-        let kept = tokio::task::spawn_blocking(move || {
+        let kept = tasks::blocking(move || {
             if !randomness.verifies(above, &signatures) {
                 return Ok(None);
             }

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeMap;
 
+use quorate_files::config::Pruning;
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::Position;
 use quorate_types::{Height, Round};
 
 use super::error::NodeError;
-use crate::config::Pruning;
 
 const PRUNED: Table = Table("pruned");
 /// Key in [`PRUNED`] of the lowest round (big-endian) whose blocks are kept.

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use quorate_consensus::{Options, VerifiedBlock};
+use quorate_files::config::Config;
 use quorate_ledger::Ledger;
 use quorate_store::disk::Disk;
 use quorate_store::tables::Tables;
@@ -18,7 +19,6 @@ use super::error::NodeError;
 use super::shared::Shared;
 use super::{execution, term};
 use crate::api::RandomView;
-use crate::config::Config;
 
 /// A validator that has read its log, and its ledger.
 pub(crate) struct Recovered {

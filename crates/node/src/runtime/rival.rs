@@ -12,11 +12,11 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
+use quorate_files::{Audience, Existing, write_file};
 use quorate_types::{Committee, Evidence, Round, Timestamp, ValidatorIndex};
 
 use super::error::NodeError;
 use super::shared::Shared;
-use crate::files::{Audience, Existing, write_file};
 
 /// File in the data directory that keeps a validator from starting: its first line is the round that two processes proposed in.
 const MARK: &str = "another-process";
@@ -197,7 +197,7 @@ impl Shared {
 }
 
 /// Has the next start refuse.
-fn mark(data_dir: &Path, round: Round) -> Result<(), crate::files::WriteError> {
+fn mark(data_dir: &Path, round: Round) -> Result<(), quorate_files::WriteError> {
     let text = format!(
         "{round}\nThe round in which two processes with this identity made a block. When only one is left: quorate run --only-one {round}\n"
     );

@@ -138,8 +138,8 @@ mod tests {
     use quorate_store::tables::TablesError;
 
     use super::*;
-    use crate::files::WriteError;
     use crate::started::StartedError;
+    use quorate_files::WriteError;
 
     /// Whatever a start or a running validator writes, and finds no room for.
     #[test]

@@ -1,7 +1,6 @@
 //! What the threads of a validator share, and how effects are carried out.
 
 mod latencies;
-mod prepared;
 mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,14 +12,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
 use bytes::Bytes;
+use quorate_files::config::{Config, Pruning};
 use quorate_ledger::duties::is_changing;
-use quorate_ledger::{Admission, PreparedBlock, SharedBeacon, SharedMarket};
+use quorate_ledger::{Admission, SharedBeacon, SharedMarket};
 use quorate_store::tables::{Batch, Tables};
 use quorate_sync::{Term, Trust};
-use quorate_types::limits::BLOCK_BYTES_MAX;
 use quorate_types::{
-    BlockRef, Certificate, Commit, Committee, Evidence, FinalityShare, Genesis, Header, Height,
-    Round, RulesNumber, SignedHead, Timestamp, ValidatorIndex,
+    Certificate, Commit, Committee, Evidence, FinalityShare, Genesis, Header, Height, Round,
+    RulesNumber, SignedHead, Timestamp, ValidatorIndex,
 };
 use quorate_validator::{Cryptography, Effect, Input, Pool, Record, Verification};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -38,6 +37,7 @@ use super::fetches::Fetch;
 use super::knowledge::Knowledge;
 use super::market::MarketDesk;
 use super::naming::Naming;
+use super::preparation::{Check, Preparation};
 use super::randomness::Randomness;
 use super::readiness::Vitals;
 use super::rival::Rival;
@@ -46,7 +46,6 @@ use super::sync::Points;
 use super::waiting;
 use super::workers::Workers;
 use crate::api::Head;
-use crate::config::{Config, Pruning};
 use crate::conviction::Conviction;
 use crate::journey::{self, Step};
 use crate::metrics::Metrics;
@@ -59,10 +58,6 @@ pub(crate) const EXECUTION_QUEUE: usize = 1024;
 const JOURNAL_BYTES_MAX: usize = 64 << 20;
 /// Bytes of blocks in commits that may wait for execution before the core waits for it.
 const EXECUTION_BYTES_MAX: usize = 128 << 20;
-/// Bytes of blocks that are being prepared for execution, or are and wait for it, over all authors: each has an equal part, and
-/// at least the largest block's. Decoded they take up about three times as much. What does not fit is prepared when it is
-/// executed.
-const PREPARED_BYTES_MAX: usize = 64 << 20;
 
 /// Work for the log's thread.
 pub(crate) enum JournalItem {
@@ -195,10 +190,7 @@ pub(crate) struct Shared {
     /// What waits for a worker and is cheaper together: the busier the machine, the more of it there is.
     verification: Mutex<Verification>,
     verifiers: Workers,
-    /// Blocks whose transactions are decoded and verified before their turn to be executed; `None` while they are.
-    prepared: Mutex<BTreeMap<BlockRef, Option<(PreparedBlock, Held)>>>,
-    /// By author, the room for those.
-    prepared_room: Vec<ByteBudget>,
+    pub(crate) preparation: Preparation,
     journal_room: ByteBudget,
     execution_room: ByteBudget,
     /// Dropped after everything else, the open store above all: see [`Shared::new`].
@@ -320,12 +312,7 @@ impl Shared {
             workers: parts.workers,
             verification: Mutex::default(),
             verifiers: parts.verifiers,
-            prepared: Mutex::default(),
-            prepared_room: (0..members)
-                .map(|_| {
-                    ByteBudget::new((PREPARED_BYTES_MAX / members).max(BLOCK_BYTES_MAX as usize))
-                })
-                .collect(),
+            preparation: Preparation::new(members),
             journal_room: ByteBudget::new(JOURNAL_BYTES_MAX),
             execution_room: ByteBudget::new(EXECUTION_BYTES_MAX),
             _released,
@@ -362,7 +349,7 @@ impl Shared {
                 Effect::Persist { record, then } => {
                     let mut bytes = 0;
                     if let Record::Block(block) = &record {
-                        self.prepare(block, PreparedBlock::new);
+                        self.prepare(block, Check::Together);
                         bytes = block.bytes().len();
                         let is_own = block.author() == self.me;
                         let step = if is_own { Step::Kept } else { Step::Taken };

@@ -15,6 +15,7 @@ use super::shared::Shared;
 use super::waiting;
 use crate::api::{Accepted, SubmitError, Submitter};
 use crate::metrics::ReasonLabel;
+use crate::tasks;
 
 /// Transactions that waited which are checked together.
 const SUBMITTED_AT_ONCE: usize = 1024;
@@ -29,7 +30,7 @@ impl Submitter for Service {
         let mut results = Vec::new();
         if !transactions.is_empty() {
             let (count, shared) = (transactions.len(), Arc::clone(&self.shared));
-            let submitted = tokio::task::spawn_blocking(move || {
+            let submitted = tasks::blocking(move || {
                 let results = shared.submit(transactions);
                 drop(checked);
                 results
@@ -136,7 +137,7 @@ impl Shared {
             return;
         }
         let shared = Arc::clone(self);
-        let submitted = tokio::task::spawn_blocking(move || {
+        let submitted = tasks::blocking(move || {
             waiting::clear(&shared.tables)?;
             let all = transactions.len();
             transactions.retain(|bytes| {

@@ -11,6 +11,8 @@ mod leaving;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use quorate_files::keystore::Secrets;
+use quorate_files::{Audience, Existing, write_file};
 use quorate_store::disk::Disk;
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::Wal;
@@ -25,8 +27,6 @@ use super::blocks::forget_all;
 use super::error::NodeError;
 use super::store::{Owner, TABLES_FILE, create_directory, look_into_tables};
 use super::sync::carry_over;
-use crate::files::{Audience, Existing, write_file};
-use crate::keystore::Secrets;
 
 pub(crate) use ending::{last_batch, reach};
 pub(crate) use leaving::{ask, see_off, stand_by};

@@ -5,6 +5,7 @@ use std::thread::JoinHandle;
 use tokio::sync::mpsc;
 
 use super::error::NodeError;
+use crate::tasks;
 
 /// Where a node's errors go that it cannot go on after.
 pub(crate) type Fatal = mpsc::UnboundedSender<NodeError>;
@@ -27,7 +28,10 @@ pub(crate) fn spawn(
         let _watch = watch;
         run();
     };
-    thread.spawn(watched).map_err(NodeError::system("thread"))
+    // Boxed, so that the code which starts threads is compiled once.
+    thread
+        .spawn(Box::new(watched) as Box<dyn FnOnce() + Send>)
+        .map_err(NodeError::system("thread"))
 }
 
 /// Starts a task.
@@ -40,7 +44,7 @@ pub(crate) fn spawn_task(
         name,
         fatal: fatal.clone(),
     };
-    tokio::spawn(async move {
+    tasks::spawn(async move {
         let _watch = watch;
         run.await;
     })

@@ -1,8 +1,7 @@
-//! Tests of whole nodes and their files from outside the crate.
+//! Tests of whole nodes from outside the crate.
 #![allow(clippy::unwrap_used, reason = "in tests a panic is the report")]
 
 mod ceremony;
-mod files;
 mod network;
 mod orders;
 mod store;

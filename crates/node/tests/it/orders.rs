@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use quorate_crypto::IdentitySecret;
-use quorate_node::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_settlement::{Body, Expiry, Operation, Order, SignedOperation, SignedOrder, Signer};
 use quorate_types::{AccountId, ChainId, DomainTag, Encode, InstrumentId, Round, ShardId};
 use rand_chacha::ChaCha20Rng;

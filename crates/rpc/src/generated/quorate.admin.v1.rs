@@ -155,465 +155,157 @@ impl ConnectionState {
         }
     }
 }
-/// Generated client implementations.
+/// Calls `AdminService`.
 pub mod admin_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// For the node's operator; on its own listener.
-    #[derive(Debug, Clone)]
-    pub struct AdminServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl AdminServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct AdminServiceClient(client::Client);
+    impl AdminServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> AdminServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> AdminServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            AdminServiceClient::new(InterceptedService::new(inner, interceptor))
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// How the validator is doing.
-        pub async fn get_status(
+        pub fn get_status(
             &mut self,
             request: impl tonic::IntoRequest<super::GetStatusRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetStatusResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetStatusResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.admin.v1.AdminService/GetStatus",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.admin.v1.AdminService", "GetStatus"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Misbehaviour of other validators seen by this one, in the order in which it was met.
-        pub async fn list_evidence(
+        pub fn list_evidence(
             &mut self,
             request: impl tonic::IntoRequest<super::ListEvidenceRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListEvidenceResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::ListEvidenceResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.admin.v1.AdminService/ListEvidence",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.admin.v1.AdminService", "ListEvidence"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Stops the node gracefully: answers, turns unhealthy, drains and exits. Calling it again changes nothing.
-        pub async fn shutdown(
+        pub fn shutdown(
             &mut self,
             request: impl tonic::IntoRequest<super::ShutdownRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ShutdownResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::ShutdownResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.admin.v1.AdminService/Shutdown",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.admin.v1.AdminService", "Shutdown"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `AdminService`.
 pub mod admin_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with AdminServiceServer.
-    #[async_trait]
-    pub trait AdminService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.admin.v1.AdminService";
+    /// For the node's operator; on its own listener.
+    #[tonic::async_trait]
+    pub trait AdminService: Send + Sync + 'static {
         /// How the validator is doing.
         async fn get_status(
             &self,
             request: tonic::Request<super::GetStatusRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetStatusResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetStatusResponse>, tonic::Status>;
         /// Misbehaviour of other validators seen by this one, in the order in which it was met.
         async fn list_evidence(
             &self,
             request: tonic::Request<super::ListEvidenceRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListEvidenceResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::ListEvidenceResponse>, tonic::Status>;
         /// Stops the node gracefully: answers, turns unhealthy, drains and exits. Calling it again changes nothing.
         async fn shutdown(
             &self,
             request: tonic::Request<super::ShutdownRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ShutdownResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::ShutdownResponse>, tonic::Status>;
     }
-    /// For the node's operator; on its own listener.
     #[derive(Debug)]
     pub struct AdminServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> AdminServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>> for AdminServiceServer<T>
-    where
-        T: AdminService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.admin.v1.AdminService/GetStatus" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetStatusSvc<T: AdminService>(pub Arc<T>);
-                    impl<
-                        T: AdminService,
-                    > tonic::server::UnaryService<super::GetStatusRequest>
-                    for GetStatusSvc<T> {
-                        type Response = super::GetStatusResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetStatusRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as AdminService>::get_status(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetStatusSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.admin.v1.AdminService/ListEvidence" => {
-                    #[allow(non_camel_case_types)]
-                    struct ListEvidenceSvc<T: AdminService>(pub Arc<T>);
-                    impl<
-                        T: AdminService,
-                    > tonic::server::UnaryService<super::ListEvidenceRequest>
-                    for ListEvidenceSvc<T> {
-                        type Response = super::ListEvidenceResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListEvidenceRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as AdminService>::list_evidence(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ListEvidenceSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.admin.v1.AdminService/Shutdown" => {
-                    #[allow(non_camel_case_types)]
-                    struct ShutdownSvc<T: AdminService>(pub Arc<T>);
-                    impl<
-                        T: AdminService,
-                    > tonic::server::UnaryService<super::ShutdownRequest>
-                    for ShutdownSvc<T> {
-                        type Response = super::ShutdownResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ShutdownRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as AdminService>::shutdown(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ShutdownSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for AdminServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.admin.v1.AdminService";
     impl<T> tonic::server::NamedService for AdminServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: AdminService> tonic::codegen::Service<server::Call>
+    for AdminServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.admin.v1.AdminService/GetStatus" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_status(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.admin.v1.AdminService/ListEvidence" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .list_evidence(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.admin.v1.AdminService/Shutdown" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service.shutdown(server::read(request)?).await.map(server::unary)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }
 /// How far a ceremony is, seen from one member.
@@ -879,819 +571,288 @@ impl CeremonyPhase {
         }
     }
 }
-/// Generated client implementations.
+/// Calls `CeremonyService`.
 pub mod ceremony_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// For the operator of one member of a key ceremony; on its own listener.
-    #[derive(Debug, Clone)]
-    pub struct CeremonyServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl CeremonyServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct CeremonyServiceClient(client::Client);
+    impl CeremonyServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> CeremonyServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> CeremonyServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            CeremonyServiceClient::new(InterceptedService::new(inner, interceptor))
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// How far the ceremony is, seen from this member.
-        pub async fn get_ceremony_status(
+        pub fn get_ceremony_status(
             &mut self,
             request: impl tonic::IntoRequest<super::GetCeremonyStatusRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCeremonyStatusResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::GetCeremonyStatusResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.admin.v1.CeremonyService/GetCeremonyStatus",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.admin.v1.CeremonyService",
-                        "GetCeremonyStatus",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// What this member waits for, and on whom.
-        pub async fn explain_ceremony(
+        pub fn explain_ceremony(
             &mut self,
             request: impl tonic::IntoRequest<super::ExplainCeremonyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ExplainCeremonyResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::ExplainCeremonyResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.admin.v1.CeremonyService/ExplainCeremony",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.admin.v1.CeremonyService",
-                        "ExplainCeremony",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// The status now, and again whenever it changes; changes in quick succession may come as one. Ends when the member stops.
-        pub async fn watch_ceremony(
+        pub fn watch_ceremony(
             &mut self,
             request: impl tonic::IntoRequest<super::WatchCeremonyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::WatchCeremonyResponse>>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<tonic::Streaming<super::WatchCeremonyResponse>>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::streaming(
+                &mut self.0,
                 "/quorate.admin.v1.CeremonyService/WatchCeremony",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.admin.v1.CeremonyService", "WatchCeremony"),
-                );
-            self.inner.server_streaming(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Proves that this member holds its share, by signing a challenge with it. FAILED_PRECONDITION before it is complete.
-        pub async fn prove_share(
+        pub fn prove_share(
             &mut self,
             request: impl tonic::IntoRequest<super::ProveShareRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ProveShareResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::ProveShareResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.admin.v1.CeremonyService/ProveShare",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.admin.v1.CeremonyService", "ProveShare"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// The transcript: its parts in order make one canonical encoding. FAILED_PRECONDITION before it is complete.
-        pub async fn get_transcript(
+        pub fn get_transcript(
             &mut self,
             request: impl tonic::IntoRequest<super::GetTranscriptRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::GetTranscriptResponse>>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<tonic::Streaming<super::GetTranscriptResponse>>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::streaming(
+                &mut self.0,
                 "/quorate.admin.v1.CeremonyService/GetTranscript",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.admin.v1.CeremonyService", "GetTranscript"),
-                );
-            self.inner.server_streaming(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// What convicts dealers, in the order in which this member met it.
-        pub async fn list_ceremony_evidence(
+        pub fn list_ceremony_evidence(
             &mut self,
             request: impl tonic::IntoRequest<super::ListCeremonyEvidenceRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListCeremonyEvidenceResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::ListCeremonyEvidenceResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.admin.v1.CeremonyService/ListCeremonyEvidence",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.admin.v1.CeremonyService",
-                        "ListCeremonyEvidence",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Stops the member gracefully; started again it goes on where it was. Calling it again changes nothing.
-        pub async fn stop_ceremony(
+        pub fn stop_ceremony(
             &mut self,
             request: impl tonic::IntoRequest<super::StopCeremonyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::StopCeremonyResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::StopCeremonyResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.admin.v1.CeremonyService/StopCeremony",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.admin.v1.CeremonyService", "StopCeremony"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `CeremonyService`.
 pub mod ceremony_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with CeremonyServiceServer.
-    #[async_trait]
-    pub trait CeremonyService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.admin.v1.CeremonyService";
+    /// For the operator of one member of a key ceremony; on its own listener.
+    #[tonic::async_trait]
+    pub trait CeremonyService: Send + Sync + 'static {
         /// How far the ceremony is, seen from this member.
         async fn get_ceremony_status(
             &self,
             request: tonic::Request<super::GetCeremonyStatusRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCeremonyStatusResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetCeremonyStatusResponse>, tonic::Status>;
         /// What this member waits for, and on whom.
         async fn explain_ceremony(
             &self,
             request: tonic::Request<super::ExplainCeremonyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ExplainCeremonyResponse>,
-            tonic::Status,
-        >;
-        /// Server streaming response type for the WatchCeremony method.
+        ) -> Result<tonic::Response<super::ExplainCeremonyResponse>, tonic::Status>;
         type WatchCeremonyStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<super::WatchCeremonyResponse, tonic::Status>,
+                Item = Result<super::WatchCeremonyResponse, tonic::Status>,
             >
-            + std::marker::Send
+            + Send
             + 'static;
         /// The status now, and again whenever it changes; changes in quick succession may come as one. Ends when the member stops.
         async fn watch_ceremony(
             &self,
             request: tonic::Request<super::WatchCeremonyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<Self::WatchCeremonyStream>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<Self::WatchCeremonyStream>, tonic::Status>;
         /// Proves that this member holds its share, by signing a challenge with it. FAILED_PRECONDITION before it is complete.
         async fn prove_share(
             &self,
             request: tonic::Request<super::ProveShareRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ProveShareResponse>,
-            tonic::Status,
-        >;
-        /// Server streaming response type for the GetTranscript method.
+        ) -> Result<tonic::Response<super::ProveShareResponse>, tonic::Status>;
         type GetTranscriptStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<super::GetTranscriptResponse, tonic::Status>,
+                Item = Result<super::GetTranscriptResponse, tonic::Status>,
             >
-            + std::marker::Send
+            + Send
             + 'static;
         /// The transcript: its parts in order make one canonical encoding. FAILED_PRECONDITION before it is complete.
         async fn get_transcript(
             &self,
             request: tonic::Request<super::GetTranscriptRequest>,
-        ) -> std::result::Result<
-            tonic::Response<Self::GetTranscriptStream>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<Self::GetTranscriptStream>, tonic::Status>;
         /// What convicts dealers, in the order in which this member met it.
         async fn list_ceremony_evidence(
             &self,
             request: tonic::Request<super::ListCeremonyEvidenceRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListCeremonyEvidenceResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::ListCeremonyEvidenceResponse>, tonic::Status>;
         /// Stops the member gracefully; started again it goes on where it was. Calling it again changes nothing.
         async fn stop_ceremony(
             &self,
             request: tonic::Request<super::StopCeremonyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::StopCeremonyResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::StopCeremonyResponse>, tonic::Status>;
     }
-    /// For the operator of one member of a key ceremony; on its own listener.
     #[derive(Debug)]
     pub struct CeremonyServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> CeremonyServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>> for CeremonyServiceServer<T>
-    where
-        T: CeremonyService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.admin.v1.CeremonyService/GetCeremonyStatus" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetCeremonyStatusSvc<T: CeremonyService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyService,
-                    > tonic::server::UnaryService<super::GetCeremonyStatusRequest>
-                    for GetCeremonyStatusSvc<T> {
-                        type Response = super::GetCeremonyStatusResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetCeremonyStatusRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyService>::get_ceremony_status(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetCeremonyStatusSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.admin.v1.CeremonyService/ExplainCeremony" => {
-                    #[allow(non_camel_case_types)]
-                    struct ExplainCeremonySvc<T: CeremonyService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyService,
-                    > tonic::server::UnaryService<super::ExplainCeremonyRequest>
-                    for ExplainCeremonySvc<T> {
-                        type Response = super::ExplainCeremonyResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ExplainCeremonyRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyService>::explain_ceremony(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ExplainCeremonySvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.admin.v1.CeremonyService/WatchCeremony" => {
-                    #[allow(non_camel_case_types)]
-                    struct WatchCeremonySvc<T: CeremonyService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyService,
-                    > tonic::server::ServerStreamingService<super::WatchCeremonyRequest>
-                    for WatchCeremonySvc<T> {
-                        type Response = super::WatchCeremonyResponse;
-                        type ResponseStream = T::WatchCeremonyStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::WatchCeremonyRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyService>::watch_ceremony(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = WatchCeremonySvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.server_streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.admin.v1.CeremonyService/ProveShare" => {
-                    #[allow(non_camel_case_types)]
-                    struct ProveShareSvc<T: CeremonyService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyService,
-                    > tonic::server::UnaryService<super::ProveShareRequest>
-                    for ProveShareSvc<T> {
-                        type Response = super::ProveShareResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ProveShareRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyService>::prove_share(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ProveShareSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.admin.v1.CeremonyService/GetTranscript" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetTranscriptSvc<T: CeremonyService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyService,
-                    > tonic::server::ServerStreamingService<super::GetTranscriptRequest>
-                    for GetTranscriptSvc<T> {
-                        type Response = super::GetTranscriptResponse;
-                        type ResponseStream = T::GetTranscriptStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetTranscriptRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyService>::get_transcript(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetTranscriptSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.server_streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.admin.v1.CeremonyService/ListCeremonyEvidence" => {
-                    #[allow(non_camel_case_types)]
-                    struct ListCeremonyEvidenceSvc<T: CeremonyService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyService,
-                    > tonic::server::UnaryService<super::ListCeremonyEvidenceRequest>
-                    for ListCeremonyEvidenceSvc<T> {
-                        type Response = super::ListCeremonyEvidenceResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListCeremonyEvidenceRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyService>::list_ceremony_evidence(
-                                        &inner,
-                                        request,
-                                    )
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ListCeremonyEvidenceSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.admin.v1.CeremonyService/StopCeremony" => {
-                    #[allow(non_camel_case_types)]
-                    struct StopCeremonySvc<T: CeremonyService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyService,
-                    > tonic::server::UnaryService<super::StopCeremonyRequest>
-                    for StopCeremonySvc<T> {
-                        type Response = super::StopCeremonyResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::StopCeremonyRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyService>::stop_ceremony(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = StopCeremonySvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for CeremonyServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.admin.v1.CeremonyService";
     impl<T> tonic::server::NamedService for CeremonyServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: CeremonyService> tonic::codegen::Service<server::Call>
+    for CeremonyServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.admin.v1.CeremonyService/GetCeremonyStatus" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_ceremony_status(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.admin.v1.CeremonyService/ExplainCeremony" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .explain_ceremony(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.admin.v1.CeremonyService/WatchCeremony" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .watch_ceremony(server::read(request)?)
+                            .await
+                            .map(server::streaming)
+                    }))
+                }
+                "/quorate.admin.v1.CeremonyService/ProveShare" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .prove_share(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.admin.v1.CeremonyService/GetTranscript" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_transcript(server::read(request)?)
+                            .await
+                            .map(server::streaming)
+                    }))
+                }
+                "/quorate.admin.v1.CeremonyService/ListCeremonyEvidence" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .list_ceremony_evidence(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.admin.v1.CeremonyService/StopCeremony" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .stop_ceremony(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }

@@ -148,554 +148,187 @@ impl AtomicStatus {
         }
     }
 }
-/// Generated client implementations.
+/// Calls `CrossShardService`.
 pub mod cross_shard_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// What a shard says to the others: for relayers, and for everybody who wants to know whether the money adds up. Every answer is
     /// of one certified height and proves itself under its certificate. A network of one shard answers FAILED_PRECONDITION.
-    #[derive(Debug, Clone)]
-    pub struct CrossShardServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl CrossShardServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct CrossShardServiceClient(client::Client);
+    impl CrossShardServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> CrossShardServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> CrossShardServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            CrossShardServiceClient::new(InterceptedService::new(inner, interceptor))
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// The channels with all other shards.
-        pub async fn get_channels(
+        pub fn get_channels(
             &mut self,
             request: impl tonic::IntoRequest<super::GetChannelsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetChannelsResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetChannelsResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.crossing.v1.CrossShardService/GetChannels",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.crossing.v1.CrossShardService",
-                        "GetChannels",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Messages to another shard, ready to be delivered there.
-        pub async fn get_bundle(
+        pub fn get_bundle(
             &mut self,
             request: impl tonic::IntoRequest<super::GetBundleRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetBundleResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetBundleResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.crossing.v1.CrossShardService/GetBundle",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.crossing.v1.CrossShardService", "GetBundle"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// What the shard's state says of an atomic transaction, or the proof that it says nothing.
-        pub async fn get_atomic(
+        pub fn get_atomic(
             &mut self,
             request: impl tonic::IntoRequest<super::GetAtomicRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetAtomicResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetAtomicResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.crossing.v1.CrossShardService/GetAtomic",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.crossing.v1.CrossShardService", "GetAtomic"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// The shard's conservation line: what it has of each asset, what it sent and what it received.
-        pub async fn get_supply(
+        pub fn get_supply(
             &mut self,
             request: impl tonic::IntoRequest<super::GetSupplyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetSupplyResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetSupplyResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.crossing.v1.CrossShardService/GetSupply",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.crossing.v1.CrossShardService", "GetSupply"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `CrossShardService`.
 pub mod cross_shard_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with CrossShardServiceServer.
-    #[async_trait]
-    pub trait CrossShardService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.crossing.v1.CrossShardService";
+    /// What a shard says to the others: for relayers, and for everybody who wants to know whether the money adds up. Every answer is
+    /// of one certified height and proves itself under its certificate. A network of one shard answers FAILED_PRECONDITION.
+    #[tonic::async_trait]
+    pub trait CrossShardService: Send + Sync + 'static {
         /// The channels with all other shards.
         async fn get_channels(
             &self,
             request: tonic::Request<super::GetChannelsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetChannelsResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetChannelsResponse>, tonic::Status>;
         /// Messages to another shard, ready to be delivered there.
         async fn get_bundle(
             &self,
             request: tonic::Request<super::GetBundleRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetBundleResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetBundleResponse>, tonic::Status>;
         /// What the shard's state says of an atomic transaction, or the proof that it says nothing.
         async fn get_atomic(
             &self,
             request: tonic::Request<super::GetAtomicRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetAtomicResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetAtomicResponse>, tonic::Status>;
         /// The shard's conservation line: what it has of each asset, what it sent and what it received.
         async fn get_supply(
             &self,
             request: tonic::Request<super::GetSupplyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetSupplyResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetSupplyResponse>, tonic::Status>;
     }
-    /// What a shard says to the others: for relayers, and for everybody who wants to know whether the money adds up. Every answer is
-    /// of one certified height and proves itself under its certificate. A network of one shard answers FAILED_PRECONDITION.
     #[derive(Debug)]
     pub struct CrossShardServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> CrossShardServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>> for CrossShardServiceServer<T>
-    where
-        T: CrossShardService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.crossing.v1.CrossShardService/GetChannels" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetChannelsSvc<T: CrossShardService>(pub Arc<T>);
-                    impl<
-                        T: CrossShardService,
-                    > tonic::server::UnaryService<super::GetChannelsRequest>
-                    for GetChannelsSvc<T> {
-                        type Response = super::GetChannelsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetChannelsRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CrossShardService>::get_channels(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetChannelsSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.crossing.v1.CrossShardService/GetBundle" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetBundleSvc<T: CrossShardService>(pub Arc<T>);
-                    impl<
-                        T: CrossShardService,
-                    > tonic::server::UnaryService<super::GetBundleRequest>
-                    for GetBundleSvc<T> {
-                        type Response = super::GetBundleResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetBundleRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CrossShardService>::get_bundle(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetBundleSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.crossing.v1.CrossShardService/GetAtomic" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetAtomicSvc<T: CrossShardService>(pub Arc<T>);
-                    impl<
-                        T: CrossShardService,
-                    > tonic::server::UnaryService<super::GetAtomicRequest>
-                    for GetAtomicSvc<T> {
-                        type Response = super::GetAtomicResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetAtomicRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CrossShardService>::get_atomic(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetAtomicSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.crossing.v1.CrossShardService/GetSupply" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetSupplySvc<T: CrossShardService>(pub Arc<T>);
-                    impl<
-                        T: CrossShardService,
-                    > tonic::server::UnaryService<super::GetSupplyRequest>
-                    for GetSupplySvc<T> {
-                        type Response = super::GetSupplyResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetSupplyRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CrossShardService>::get_supply(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetSupplySvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for CrossShardServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.crossing.v1.CrossShardService";
     impl<T> tonic::server::NamedService for CrossShardServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: CrossShardService> tonic::codegen::Service<server::Call>
+    for CrossShardServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.crossing.v1.CrossShardService/GetChannels" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_channels(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.crossing.v1.CrossShardService/GetBundle" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_bundle(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.crossing.v1.CrossShardService/GetAtomic" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_atomic(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.crossing.v1.CrossShardService/GetSupply" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_supply(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }

@@ -264,1119 +264,383 @@ pub struct GetRulesResponse {
     #[prost(uint32, repeated, tag = "4")]
     pub members: ::prost::alloc::vec::Vec<u32>,
 }
-/// Generated client implementations.
+/// Calls `LedgerService`.
 pub mod ledger_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// Reads what is final, with the proofs that make trust in the node unnecessary.
-    #[derive(Debug, Clone)]
-    pub struct LedgerServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl LedgerServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct LedgerServiceClient(client::Client);
+    impl LedgerServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> LedgerServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> LedgerServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            LedgerServiceClient::new(InterceptedService::new(inner, interceptor))
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// What this node is and which heights it can answer for.
-        pub async fn get_service_info(
+        pub fn get_service_info(
             &mut self,
             request: impl tonic::IntoRequest<super::GetServiceInfoRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetServiceInfoResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::GetServiceInfoResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetServiceInfo",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetServiceInfo"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// An account with the proof of its value, or the proof that it does not exist.
-        pub async fn get_account(
+        pub fn get_account(
             &mut self,
             request: impl tonic::IntoRequest<super::GetAccountRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetAccountResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetAccountResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetAccount",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetAccount"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Which committee sits, with the certificate that names it.
-        pub async fn get_term(
+        pub fn get_term(
             &mut self,
             request: impl tonic::IntoRequest<super::GetTermRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetTermResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetTermResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetTerm",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetTerm"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Which rules the chain lives under, proved, and which ones the members' programs know.
-        pub async fn get_rules(
+        pub fn get_rules(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRulesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRulesResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetRulesResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetRules",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetRules"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// A header that was executed here, certified or not yet.
-        pub async fn get_header(
+        pub fn get_header(
             &mut self,
             request: impl tonic::IntoRequest<super::GetHeaderRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetHeaderResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetHeaderResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetHeader",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetHeader"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// A header of any old height, with what proves it under a certificate of a later one.
-        pub async fn get_past_header(
+        pub fn get_past_header(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPastHeaderRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPastHeaderResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetPastHeaderResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetPastHeader",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetPastHeader"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// A file that proves itself to whoever holds one key: what `quorate proof get` writes.
-        pub async fn get_proof(
+        pub fn get_proof(
             &mut self,
             request: impl tonic::IntoRequest<super::GetProofRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetProofResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetProofResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetProof",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetProof"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// A round of the chain's public randomness. One whose time has just come is waited for.
-        pub async fn get_randomness(
+        pub fn get_randomness(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRandomnessRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRandomnessResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetRandomnessResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetRandomness",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetRandomness"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// A finality certificate.
-        pub async fn get_certificate(
+        pub fn get_certificate(
             &mut self,
             request: impl tonic::IntoRequest<super::GetCertificateRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCertificateResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::GetCertificateResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetCertificate",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.ledger.v1.LedgerService", "GetCertificate"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Consecutive certificates, ascending.
-        pub async fn list_certificates(
+        pub fn list_certificates(
             &mut self,
             request: impl tonic::IntoRequest<super::ListCertificatesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListCertificatesResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::ListCertificatesResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/ListCertificates",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.ledger.v1.LedgerService",
-                        "ListCertificates",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Certificates as they come into being: in order, without gaps and without end, until an error. A reader that was
         /// cut goes on with the last token it saw.
-        pub async fn subscribe_finality(
+        pub fn subscribe_finality(
             &mut self,
             request: impl tonic::IntoRequest<super::SubscribeFinalityRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::SubscribeFinalityResponse>>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<tonic::Streaming<super::SubscribeFinalityResponse>>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::streaming(
+                &mut self.0,
                 "/quorate.ledger.v1.LedgerService/SubscribeFinality",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.ledger.v1.LedgerService",
-                        "SubscribeFinality",
-                    ),
-                );
-            self.inner.server_streaming(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `LedgerService`.
 pub mod ledger_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with LedgerServiceServer.
-    #[async_trait]
-    pub trait LedgerService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.ledger.v1.LedgerService";
+    /// Reads what is final, with the proofs that make trust in the node unnecessary.
+    #[tonic::async_trait]
+    pub trait LedgerService: Send + Sync + 'static {
         /// What this node is and which heights it can answer for.
         async fn get_service_info(
             &self,
             request: tonic::Request<super::GetServiceInfoRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetServiceInfoResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetServiceInfoResponse>, tonic::Status>;
         /// An account with the proof of its value, or the proof that it does not exist.
         async fn get_account(
             &self,
             request: tonic::Request<super::GetAccountRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetAccountResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetAccountResponse>, tonic::Status>;
         /// Which committee sits, with the certificate that names it.
         async fn get_term(
             &self,
             request: tonic::Request<super::GetTermRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetTermResponse>, tonic::Status>;
+        ) -> Result<tonic::Response<super::GetTermResponse>, tonic::Status>;
         /// Which rules the chain lives under, proved, and which ones the members' programs know.
         async fn get_rules(
             &self,
             request: tonic::Request<super::GetRulesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRulesResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetRulesResponse>, tonic::Status>;
         /// A header that was executed here, certified or not yet.
         async fn get_header(
             &self,
             request: tonic::Request<super::GetHeaderRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetHeaderResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetHeaderResponse>, tonic::Status>;
         /// A header of any old height, with what proves it under a certificate of a later one.
         async fn get_past_header(
             &self,
             request: tonic::Request<super::GetPastHeaderRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPastHeaderResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetPastHeaderResponse>, tonic::Status>;
         /// A file that proves itself to whoever holds one key: what `quorate proof get` writes.
         async fn get_proof(
             &self,
             request: tonic::Request<super::GetProofRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetProofResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetProofResponse>, tonic::Status>;
         /// A round of the chain's public randomness. One whose time has just come is waited for.
         async fn get_randomness(
             &self,
             request: tonic::Request<super::GetRandomnessRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRandomnessResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetRandomnessResponse>, tonic::Status>;
         /// A finality certificate.
         async fn get_certificate(
             &self,
             request: tonic::Request<super::GetCertificateRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCertificateResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetCertificateResponse>, tonic::Status>;
         /// Consecutive certificates, ascending.
         async fn list_certificates(
             &self,
             request: tonic::Request<super::ListCertificatesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListCertificatesResponse>,
-            tonic::Status,
-        >;
-        /// Server streaming response type for the SubscribeFinality method.
+        ) -> Result<tonic::Response<super::ListCertificatesResponse>, tonic::Status>;
         type SubscribeFinalityStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<
-                    super::SubscribeFinalityResponse,
-                    tonic::Status,
-                >,
+                Item = Result<super::SubscribeFinalityResponse, tonic::Status>,
             >
-            + std::marker::Send
+            + Send
             + 'static;
         /// Certificates as they come into being: in order, without gaps and without end, until an error. A reader that was
         /// cut goes on with the last token it saw.
         async fn subscribe_finality(
             &self,
             request: tonic::Request<super::SubscribeFinalityRequest>,
-        ) -> std::result::Result<
-            tonic::Response<Self::SubscribeFinalityStream>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<Self::SubscribeFinalityStream>, tonic::Status>;
     }
-    /// Reads what is final, with the proofs that make trust in the node unnecessary.
     #[derive(Debug)]
     pub struct LedgerServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> LedgerServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>> for LedgerServiceServer<T>
-    where
-        T: LedgerService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.ledger.v1.LedgerService/GetServiceInfo" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetServiceInfoSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetServiceInfoRequest>
-                    for GetServiceInfoSvc<T> {
-                        type Response = super::GetServiceInfoResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetServiceInfoRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_service_info(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetServiceInfoSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/GetAccount" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetAccountSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetAccountRequest>
-                    for GetAccountSvc<T> {
-                        type Response = super::GetAccountResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetAccountRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_account(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetAccountSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/GetTerm" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetTermSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetTermRequest>
-                    for GetTermSvc<T> {
-                        type Response = super::GetTermResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetTermRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_term(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetTermSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/GetRules" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetRulesSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetRulesRequest>
-                    for GetRulesSvc<T> {
-                        type Response = super::GetRulesResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetRulesRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_rules(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetRulesSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/GetHeader" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetHeaderSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetHeaderRequest>
-                    for GetHeaderSvc<T> {
-                        type Response = super::GetHeaderResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetHeaderRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_header(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetHeaderSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/GetPastHeader" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetPastHeaderSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetPastHeaderRequest>
-                    for GetPastHeaderSvc<T> {
-                        type Response = super::GetPastHeaderResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPastHeaderRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_past_header(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetPastHeaderSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/GetProof" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetProofSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetProofRequest>
-                    for GetProofSvc<T> {
-                        type Response = super::GetProofResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetProofRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_proof(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetProofSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/GetRandomness" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetRandomnessSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetRandomnessRequest>
-                    for GetRandomnessSvc<T> {
-                        type Response = super::GetRandomnessResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetRandomnessRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_randomness(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetRandomnessSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/GetCertificate" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetCertificateSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::GetCertificateRequest>
-                    for GetCertificateSvc<T> {
-                        type Response = super::GetCertificateResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetCertificateRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::get_certificate(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetCertificateSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/ListCertificates" => {
-                    #[allow(non_camel_case_types)]
-                    struct ListCertificatesSvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::UnaryService<super::ListCertificatesRequest>
-                    for ListCertificatesSvc<T> {
-                        type Response = super::ListCertificatesResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListCertificatesRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::list_certificates(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ListCertificatesSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.ledger.v1.LedgerService/SubscribeFinality" => {
-                    #[allow(non_camel_case_types)]
-                    struct SubscribeFinalitySvc<T: LedgerService>(pub Arc<T>);
-                    impl<
-                        T: LedgerService,
-                    > tonic::server::ServerStreamingService<
-                        super::SubscribeFinalityRequest,
-                    > for SubscribeFinalitySvc<T> {
-                        type Response = super::SubscribeFinalityResponse;
-                        type ResponseStream = T::SubscribeFinalityStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SubscribeFinalityRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as LedgerService>::subscribe_finality(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = SubscribeFinalitySvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.server_streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for LedgerServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.ledger.v1.LedgerService";
     impl<T> tonic::server::NamedService for LedgerServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: LedgerService> tonic::codegen::Service<server::Call>
+    for LedgerServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.ledger.v1.LedgerService/GetServiceInfo" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_service_info(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetAccount" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_account(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetTerm" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service.get_term(server::read(request)?).await.map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetRules" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_rules(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetHeader" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_header(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetPastHeader" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_past_header(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetProof" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_proof(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetRandomness" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_randomness(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetCertificate" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_certificate(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/ListCertificates" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .list_certificates(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/SubscribeFinality" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .subscribe_finality(server::read(request)?)
+                            .await
+                            .map(server::streaming)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }

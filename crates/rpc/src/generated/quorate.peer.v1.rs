@@ -84,512 +84,190 @@ pub struct FetchDealingResponse {
     #[prost(bytes = "bytes", tag = "1")]
     pub dealing: ::prost::bytes::Bytes,
 }
-/// Generated client implementations.
+/// Calls `CeremonyExchangeService`.
 pub mod ceremony_exchange_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// Between the members of one key ceremony, over mutual TLS; no public API. Who calls is known from the connection's
     /// certificate and never from a message.
     ///
     /// Everything that a member says to the others it says to all of them, by appending it to its outbox: a log that is on its
     /// disk before anybody sees it. The others read each member's outbox from that member.
-    #[derive(Debug, Clone)]
-    pub struct CeremonyExchangeServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl CeremonyExchangeServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct CeremonyExchangeServiceClient(client::Client);
+    impl CeremonyExchangeServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> CeremonyExchangeServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> CeremonyExchangeServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            CeremonyExchangeServiceClient::new(
-                InterceptedService::new(inner, interceptor),
-            )
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// Compares ceremonies, agrees on a version and tells how much each holds of the other's outbox. Called first on every
         /// connection, and again once the caller is complete.
-        pub async fn hello(
+        pub fn hello(
             &mut self,
             request: impl tonic::IntoRequest<super::CeremonyExchangeServiceHelloRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::CeremonyExchangeServiceHelloResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::CeremonyExchangeServiceHelloResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.CeremonyExchangeService/Hello",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.peer.v1.CeremonyExchangeService", "Hello"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// The callee's outbox from a position on, without gaps, and what is appended to it from now on. A newer subscription of
         /// the same caller ends an older one.
-        pub async fn subscribe(
+        pub fn subscribe(
             &mut self,
             request: impl tonic::IntoRequest<
                 super::CeremonyExchangeServiceSubscribeRequest,
             >,
-        ) -> std::result::Result<
-            tonic::Response<
-                tonic::codec::Streaming<super::CeremonyExchangeServiceSubscribeResponse>,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<
+                    tonic::Streaming<super::CeremonyExchangeServiceSubscribeResponse>,
+                >,
+                tonic::Status,
             >,
-            tonic::Status,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::streaming(
+                &mut self.0,
                 "/quorate.peer.v1.CeremonyExchangeService/Subscribe",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.peer.v1.CeremonyExchangeService",
-                        "Subscribe",
-                    ),
-                );
-            self.inner.server_streaming(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// A dealing of any dealer by its hash.
-        pub async fn fetch_dealing(
+        pub fn fetch_dealing(
             &mut self,
             request: impl tonic::IntoRequest<super::FetchDealingRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FetchDealingResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::FetchDealingResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.CeremonyExchangeService/FetchDealing",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.peer.v1.CeremonyExchangeService",
-                        "FetchDealing",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `CeremonyExchangeService`.
 pub mod ceremony_exchange_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with CeremonyExchangeServiceServer.
-    #[async_trait]
-    pub trait CeremonyExchangeService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.peer.v1.CeremonyExchangeService";
+    /// Between the members of one key ceremony, over mutual TLS; no public API. Who calls is known from the connection's
+    /// certificate and never from a message.
+    ///
+    /// Everything that a member says to the others it says to all of them, by appending it to its outbox: a log that is on its
+    /// disk before anybody sees it. The others read each member's outbox from that member.
+    #[tonic::async_trait]
+    pub trait CeremonyExchangeService: Send + Sync + 'static {
         /// Compares ceremonies, agrees on a version and tells how much each holds of the other's outbox. Called first on every
         /// connection, and again once the caller is complete.
         async fn hello(
             &self,
             request: tonic::Request<super::CeremonyExchangeServiceHelloRequest>,
-        ) -> std::result::Result<
+        ) -> Result<
             tonic::Response<super::CeremonyExchangeServiceHelloResponse>,
             tonic::Status,
         >;
-        /// Server streaming response type for the Subscribe method.
         type SubscribeStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<
+                Item = Result<
                     super::CeremonyExchangeServiceSubscribeResponse,
                     tonic::Status,
                 >,
             >
-            + std::marker::Send
+            + Send
             + 'static;
         /// The callee's outbox from a position on, without gaps, and what is appended to it from now on. A newer subscription of
         /// the same caller ends an older one.
         async fn subscribe(
             &self,
             request: tonic::Request<super::CeremonyExchangeServiceSubscribeRequest>,
-        ) -> std::result::Result<tonic::Response<Self::SubscribeStream>, tonic::Status>;
+        ) -> Result<tonic::Response<Self::SubscribeStream>, tonic::Status>;
         /// A dealing of any dealer by its hash.
         async fn fetch_dealing(
             &self,
             request: tonic::Request<super::FetchDealingRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FetchDealingResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::FetchDealingResponse>, tonic::Status>;
     }
-    /// Between the members of one key ceremony, over mutual TLS; no public API. Who calls is known from the connection's
-    /// certificate and never from a message.
-    ///
-    /// Everything that a member says to the others it says to all of them, by appending it to its outbox: a log that is on its
-    /// disk before anybody sees it. The others read each member's outbox from that member.
     #[derive(Debug)]
     pub struct CeremonyExchangeServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> CeremonyExchangeServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>>
-    for CeremonyExchangeServiceServer<T>
-    where
-        T: CeremonyExchangeService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.peer.v1.CeremonyExchangeService/Hello" => {
-                    #[allow(non_camel_case_types)]
-                    struct HelloSvc<T: CeremonyExchangeService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyExchangeService,
-                    > tonic::server::UnaryService<
-                        super::CeremonyExchangeServiceHelloRequest,
-                    > for HelloSvc<T> {
-                        type Response = super::CeremonyExchangeServiceHelloResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<
-                                super::CeremonyExchangeServiceHelloRequest,
-                            >,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyExchangeService>::hello(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = HelloSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.CeremonyExchangeService/Subscribe" => {
-                    #[allow(non_camel_case_types)]
-                    struct SubscribeSvc<T: CeremonyExchangeService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyExchangeService,
-                    > tonic::server::ServerStreamingService<
-                        super::CeremonyExchangeServiceSubscribeRequest,
-                    > for SubscribeSvc<T> {
-                        type Response = super::CeremonyExchangeServiceSubscribeResponse;
-                        type ResponseStream = T::SubscribeStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<
-                                super::CeremonyExchangeServiceSubscribeRequest,
-                            >,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyExchangeService>::subscribe(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = SubscribeSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.server_streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.CeremonyExchangeService/FetchDealing" => {
-                    #[allow(non_camel_case_types)]
-                    struct FetchDealingSvc<T: CeremonyExchangeService>(pub Arc<T>);
-                    impl<
-                        T: CeremonyExchangeService,
-                    > tonic::server::UnaryService<super::FetchDealingRequest>
-                    for FetchDealingSvc<T> {
-                        type Response = super::FetchDealingResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FetchDealingRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as CeremonyExchangeService>::fetch_dealing(
-                                        &inner,
-                                        request,
-                                    )
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = FetchDealingSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for CeremonyExchangeServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.peer.v1.CeremonyExchangeService";
     impl<T> tonic::server::NamedService for CeremonyExchangeServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: CeremonyExchangeService> tonic::codegen::Service<server::Call>
+    for CeremonyExchangeServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.peer.v1.CeremonyExchangeService/Hello" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service.hello(server::read(request)?).await.map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.CeremonyExchangeService/Subscribe" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .subscribe(server::read(request)?)
+                            .await
+                            .map(server::streaming)
+                    }))
+                }
+                "/quorate.peer.v1.CeremonyExchangeService/FetchDealing" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .fetch_dealing(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }
 /// Request of Hello.
@@ -736,552 +414,198 @@ pub struct FetchCoinSharesResponse {
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub shares: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
-/// Generated client implementations.
+/// Calls `ConsensusService`.
 pub mod consensus_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// Between validators of one committee, over mutual TLS; no public API. Who calls is known from the connection's
     /// certificate and never from a message.
-    #[derive(Debug, Clone)]
-    pub struct ConsensusServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl ConsensusServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct ConsensusServiceClient(client::Client);
+    impl ConsensusServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> ConsensusServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> ConsensusServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            ConsensusServiceClient::new(InterceptedService::new(inner, interceptor))
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// Agrees on a version and tells where both stand. Called first on every connection.
-        pub async fn hello(
+        pub fn hello(
             &mut self,
             request: impl tonic::IntoRequest<super::HelloRequest>,
-        ) -> std::result::Result<tonic::Response<super::HelloResponse>, tonic::Status> {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::HelloResponse>, tonic::Status>,
+        > {
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.ConsensusService/Hello",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.peer.v1.ConsensusService", "Hello"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// The callee's own blocks from a round on, and for every height from a height on its finality certificate or, if it was
         /// not certified when the stream began, the callee's own share; also its shares for rounds of randomness that have no signature yet. A newer subscription of the same caller ends an older one.
-        pub async fn subscribe(
+        pub fn subscribe(
             &mut self,
             request: impl tonic::IntoRequest<super::SubscribeRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::SubscribeResponse>>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<tonic::Streaming<super::SubscribeResponse>>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::streaming(
+                &mut self.0,
                 "/quorate.peer.v1.ConsensusService/Subscribe",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.peer.v1.ConsensusService", "Subscribe"),
-                );
-            self.inner.server_streaming(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Blocks of any author by name.
-        pub async fn fetch_blocks(
+        pub fn fetch_blocks(
             &mut self,
             request: impl tonic::IntoRequest<super::FetchBlocksRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FetchBlocksResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::FetchBlocksResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.ConsensusService/FetchBlocks",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.peer.v1.ConsensusService", "FetchBlocks"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// The callee's own shares of coins, apart from its blocks: for rounds whose blocks carry too few good ones.
-        pub async fn fetch_coin_shares(
+        pub fn fetch_coin_shares(
             &mut self,
             request: impl tonic::IntoRequest<super::FetchCoinSharesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FetchCoinSharesResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::FetchCoinSharesResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.ConsensusService/FetchCoinShares",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.peer.v1.ConsensusService",
-                        "FetchCoinShares",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `ConsensusService`.
 pub mod consensus_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with ConsensusServiceServer.
-    #[async_trait]
-    pub trait ConsensusService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.peer.v1.ConsensusService";
+    /// Between validators of one committee, over mutual TLS; no public API. Who calls is known from the connection's
+    /// certificate and never from a message.
+    #[tonic::async_trait]
+    pub trait ConsensusService: Send + Sync + 'static {
         /// Agrees on a version and tells where both stand. Called first on every connection.
         async fn hello(
             &self,
             request: tonic::Request<super::HelloRequest>,
-        ) -> std::result::Result<tonic::Response<super::HelloResponse>, tonic::Status>;
-        /// Server streaming response type for the Subscribe method.
+        ) -> Result<tonic::Response<super::HelloResponse>, tonic::Status>;
         type SubscribeStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<super::SubscribeResponse, tonic::Status>,
+                Item = Result<super::SubscribeResponse, tonic::Status>,
             >
-            + std::marker::Send
+            + Send
             + 'static;
         /// The callee's own blocks from a round on, and for every height from a height on its finality certificate or, if it was
         /// not certified when the stream began, the callee's own share; also its shares for rounds of randomness that have no signature yet. A newer subscription of the same caller ends an older one.
         async fn subscribe(
             &self,
             request: tonic::Request<super::SubscribeRequest>,
-        ) -> std::result::Result<tonic::Response<Self::SubscribeStream>, tonic::Status>;
+        ) -> Result<tonic::Response<Self::SubscribeStream>, tonic::Status>;
         /// Blocks of any author by name.
         async fn fetch_blocks(
             &self,
             request: tonic::Request<super::FetchBlocksRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FetchBlocksResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::FetchBlocksResponse>, tonic::Status>;
         /// The callee's own shares of coins, apart from its blocks: for rounds whose blocks carry too few good ones.
         async fn fetch_coin_shares(
             &self,
             request: tonic::Request<super::FetchCoinSharesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FetchCoinSharesResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::FetchCoinSharesResponse>, tonic::Status>;
     }
-    /// Between validators of one committee, over mutual TLS; no public API. Who calls is known from the connection's
-    /// certificate and never from a message.
     #[derive(Debug)]
     pub struct ConsensusServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> ConsensusServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>> for ConsensusServiceServer<T>
-    where
-        T: ConsensusService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.peer.v1.ConsensusService/Hello" => {
-                    #[allow(non_camel_case_types)]
-                    struct HelloSvc<T: ConsensusService>(pub Arc<T>);
-                    impl<
-                        T: ConsensusService,
-                    > tonic::server::UnaryService<super::HelloRequest> for HelloSvc<T> {
-                        type Response = super::HelloResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::HelloRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as ConsensusService>::hello(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = HelloSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.ConsensusService/Subscribe" => {
-                    #[allow(non_camel_case_types)]
-                    struct SubscribeSvc<T: ConsensusService>(pub Arc<T>);
-                    impl<
-                        T: ConsensusService,
-                    > tonic::server::ServerStreamingService<super::SubscribeRequest>
-                    for SubscribeSvc<T> {
-                        type Response = super::SubscribeResponse;
-                        type ResponseStream = T::SubscribeStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SubscribeRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as ConsensusService>::subscribe(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = SubscribeSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.server_streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.ConsensusService/FetchBlocks" => {
-                    #[allow(non_camel_case_types)]
-                    struct FetchBlocksSvc<T: ConsensusService>(pub Arc<T>);
-                    impl<
-                        T: ConsensusService,
-                    > tonic::server::UnaryService<super::FetchBlocksRequest>
-                    for FetchBlocksSvc<T> {
-                        type Response = super::FetchBlocksResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FetchBlocksRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as ConsensusService>::fetch_blocks(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = FetchBlocksSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.ConsensusService/FetchCoinShares" => {
-                    #[allow(non_camel_case_types)]
-                    struct FetchCoinSharesSvc<T: ConsensusService>(pub Arc<T>);
-                    impl<
-                        T: ConsensusService,
-                    > tonic::server::UnaryService<super::FetchCoinSharesRequest>
-                    for FetchCoinSharesSvc<T> {
-                        type Response = super::FetchCoinSharesResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FetchCoinSharesRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as ConsensusService>::fetch_coin_shares(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = FetchCoinSharesSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for ConsensusServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.peer.v1.ConsensusService";
     impl<T> tonic::server::NamedService for ConsensusServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: ConsensusService> tonic::codegen::Service<server::Call>
+    for ConsensusServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.peer.v1.ConsensusService/Hello" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service.hello(server::read(request)?).await.map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.ConsensusService/Subscribe" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .subscribe(server::read(request)?)
+                            .await
+                            .map(server::streaming)
+                    }))
+                }
+                "/quorate.peer.v1.ConsensusService/FetchBlocks" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .fetch_blocks(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.ConsensusService/FetchCoinShares" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .fetch_coin_shares(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }
 /// Request of GetSyncPoint.
@@ -1388,777 +712,266 @@ pub struct GetPieceResponse {
     #[prost(bytes = "bytes", tag = "1")]
     pub piece: ::prost::bytes::Bytes,
 }
-/// Generated client implementations.
+/// Calls `SyncService`.
 pub mod sync_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// What a member that missed too much needs to join at the tip, from other members, over the same mutual TLS as
     /// ConsensusService. Nothing here is trusted: every answer proves itself against the committee's key.
-    #[derive(Debug, Clone)]
-    pub struct SyncServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl SyncServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct SyncServiceClient(client::Client);
+    impl SyncServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> SyncServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> SyncServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            SyncServiceClient::new(InterceptedService::new(inner, interceptor))
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// The newest height to join at, or the one asked for. NOT_FOUND with reason SYNC_POINT_GONE if it is not kept (any
         /// more), or if there is none yet.
-        pub async fn get_sync_point(
+        pub fn get_sync_point(
             &mut self,
             request: impl tonic::IntoRequest<super::GetSyncPointRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetSyncPointResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetSyncPointResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.SyncService/GetSyncPoint",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.peer.v1.SyncService", "GetSyncPoint"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Commits below a point, newest first.
-        pub async fn get_commits(
+        pub fn get_commits(
             &mut self,
             request: impl tonic::IntoRequest<super::GetCommitsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCommitsResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetCommitsResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.SyncService/GetCommits",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.peer.v1.SyncService", "GetCommits"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// The state at a point around one key hash: as much as fits a limit of bytes.
-        pub async fn get_state_chunk(
+        pub fn get_state_chunk(
             &mut self,
             request: impl tonic::IntoRequest<super::GetStateChunkRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetStateChunkResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetStateChunkResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.SyncService/GetStateChunk",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.peer.v1.SyncService", "GetStateChunk"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Certificates below and at a height.
-        pub async fn get_certificates(
+        pub fn get_certificates(
             &mut self,
             request: impl tonic::IntoRequest<super::GetCertificatesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCertificatesResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::GetCertificatesResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.SyncService/GetCertificates",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.peer.v1.SyncService", "GetCertificates"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Signatures of rounds of randomness that the caller missed.
-        pub async fn get_randomness(
+        pub fn get_randomness(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRandomnessRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRandomnessResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetRandomnessResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.SyncService/GetRandomness",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.peer.v1.SyncService", "GetRandomness"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Which committee sits, with the certificate that names it.
-        pub async fn get_term(
+        pub fn get_term(
             &mut self,
             request: impl tonic::IntoRequest<super::GetTermRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetTermResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetTermResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.SyncService/GetTerm",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.peer.v1.SyncService", "GetTerm"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// A piece of the ceremony that gave the sitting committee its shares: for a member that has not got its own.
-        pub async fn get_piece(
+        pub fn get_piece(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPieceRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPieceResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetPieceResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.peer.v1.SyncService/GetPiece",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("quorate.peer.v1.SyncService", "GetPiece"));
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `SyncService`.
 pub mod sync_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with SyncServiceServer.
-    #[async_trait]
-    pub trait SyncService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.peer.v1.SyncService";
+    /// What a member that missed too much needs to join at the tip, from other members, over the same mutual TLS as
+    /// ConsensusService. Nothing here is trusted: every answer proves itself against the committee's key.
+    #[tonic::async_trait]
+    pub trait SyncService: Send + Sync + 'static {
         /// The newest height to join at, or the one asked for. NOT_FOUND with reason SYNC_POINT_GONE if it is not kept (any
         /// more), or if there is none yet.
         async fn get_sync_point(
             &self,
             request: tonic::Request<super::GetSyncPointRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetSyncPointResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetSyncPointResponse>, tonic::Status>;
         /// Commits below a point, newest first.
         async fn get_commits(
             &self,
             request: tonic::Request<super::GetCommitsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCommitsResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetCommitsResponse>, tonic::Status>;
         /// The state at a point around one key hash: as much as fits a limit of bytes.
         async fn get_state_chunk(
             &self,
             request: tonic::Request<super::GetStateChunkRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetStateChunkResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetStateChunkResponse>, tonic::Status>;
         /// Certificates below and at a height.
         async fn get_certificates(
             &self,
             request: tonic::Request<super::GetCertificatesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCertificatesResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetCertificatesResponse>, tonic::Status>;
         /// Signatures of rounds of randomness that the caller missed.
         async fn get_randomness(
             &self,
             request: tonic::Request<super::GetRandomnessRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRandomnessResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetRandomnessResponse>, tonic::Status>;
         /// Which committee sits, with the certificate that names it.
         async fn get_term(
             &self,
             request: tonic::Request<super::GetTermRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetTermResponse>, tonic::Status>;
+        ) -> Result<tonic::Response<super::GetTermResponse>, tonic::Status>;
         /// A piece of the ceremony that gave the sitting committee its shares: for a member that has not got its own.
         async fn get_piece(
             &self,
             request: tonic::Request<super::GetPieceRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPieceResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetPieceResponse>, tonic::Status>;
     }
-    /// What a member that missed too much needs to join at the tip, from other members, over the same mutual TLS as
-    /// ConsensusService. Nothing here is trusted: every answer proves itself against the committee's key.
     #[derive(Debug)]
     pub struct SyncServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> SyncServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>> for SyncServiceServer<T>
-    where
-        T: SyncService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.peer.v1.SyncService/GetSyncPoint" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetSyncPointSvc<T: SyncService>(pub Arc<T>);
-                    impl<
-                        T: SyncService,
-                    > tonic::server::UnaryService<super::GetSyncPointRequest>
-                    for GetSyncPointSvc<T> {
-                        type Response = super::GetSyncPointResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetSyncPointRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SyncService>::get_sync_point(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetSyncPointSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.SyncService/GetCommits" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetCommitsSvc<T: SyncService>(pub Arc<T>);
-                    impl<
-                        T: SyncService,
-                    > tonic::server::UnaryService<super::GetCommitsRequest>
-                    for GetCommitsSvc<T> {
-                        type Response = super::GetCommitsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetCommitsRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SyncService>::get_commits(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetCommitsSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.SyncService/GetStateChunk" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetStateChunkSvc<T: SyncService>(pub Arc<T>);
-                    impl<
-                        T: SyncService,
-                    > tonic::server::UnaryService<super::GetStateChunkRequest>
-                    for GetStateChunkSvc<T> {
-                        type Response = super::GetStateChunkResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetStateChunkRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SyncService>::get_state_chunk(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetStateChunkSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.SyncService/GetCertificates" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetCertificatesSvc<T: SyncService>(pub Arc<T>);
-                    impl<
-                        T: SyncService,
-                    > tonic::server::UnaryService<super::GetCertificatesRequest>
-                    for GetCertificatesSvc<T> {
-                        type Response = super::GetCertificatesResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetCertificatesRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SyncService>::get_certificates(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetCertificatesSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.SyncService/GetRandomness" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetRandomnessSvc<T: SyncService>(pub Arc<T>);
-                    impl<
-                        T: SyncService,
-                    > tonic::server::UnaryService<super::GetRandomnessRequest>
-                    for GetRandomnessSvc<T> {
-                        type Response = super::GetRandomnessResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetRandomnessRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SyncService>::get_randomness(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetRandomnessSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.SyncService/GetTerm" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetTermSvc<T: SyncService>(pub Arc<T>);
-                    impl<
-                        T: SyncService,
-                    > tonic::server::UnaryService<super::GetTermRequest>
-                    for GetTermSvc<T> {
-                        type Response = super::GetTermResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetTermRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SyncService>::get_term(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetTermSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.peer.v1.SyncService/GetPiece" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetPieceSvc<T: SyncService>(pub Arc<T>);
-                    impl<
-                        T: SyncService,
-                    > tonic::server::UnaryService<super::GetPieceRequest>
-                    for GetPieceSvc<T> {
-                        type Response = super::GetPieceResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPieceRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SyncService>::get_piece(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetPieceSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for SyncServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.peer.v1.SyncService";
     impl<T> tonic::server::NamedService for SyncServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: SyncService> tonic::codegen::Service<server::Call> for SyncServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.peer.v1.SyncService/GetSyncPoint" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_sync_point(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.SyncService/GetCommits" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_commits(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.SyncService/GetStateChunk" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_state_chunk(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.SyncService/GetCertificates" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_certificates(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.SyncService/GetRandomness" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_randomness(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.SyncService/GetTerm" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service.get_term(server::read(request)?).await.map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.SyncService/GetPiece" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_piece(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }

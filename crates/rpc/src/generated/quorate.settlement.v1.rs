@@ -533,829 +533,284 @@ impl InstrumentLife {
         }
     }
 }
-/// Generated client implementations.
+/// Calls `SettlementService`.
 pub mod settlement_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// Reads the market of a chain that runs one, and follows it. Operations are handed in with
     /// `quorate.submit.v1.SubmitService`, as canonical encodings of signed operations.
     ///
     /// What comes with a proof is what the certified state holds. The rest is this node's word about its newest state.
-    #[derive(Debug, Clone)]
-    pub struct SettlementServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl SettlementServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct SettlementServiceClient(client::Client);
+    impl SettlementServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> SettlementServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> SettlementServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            SettlementServiceClient::new(InterceptedService::new(inner, interceptor))
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// One entry of the market's state, or that there is none, with the proof. Entries are accounts, assets, feeds,
         /// instruments, fills of orders, lines of credit and others.
-        pub async fn get_entry(
+        pub fn get_entry(
             &mut self,
             request: impl tonic::IntoRequest<super::GetEntryRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetEntryResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetEntryResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.settlement.v1.SettlementService/GetEntry",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.settlement.v1.SettlementService",
-                        "GetEntry",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// An account with its balances and positions, or that there is none, with the proof.
-        pub async fn get_account(
+        pub fn get_account(
             &mut self,
             request: impl tonic::IntoRequest<super::GetAccountRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetAccountResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetAccountResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.settlement.v1.SettlementService/GetAccount",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.settlement.v1.SettlementService",
-                        "GetAccount",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Where an account stands: its margin with all that waits at this node, the verdict, and what binds.
-        pub async fn get_margin(
+        pub fn get_margin(
             &mut self,
             request: impl tonic::IntoRequest<super::GetMarginRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetMarginResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetMarginResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.settlement.v1.SettlementService/GetMargin",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.settlement.v1.SettlementService",
-                        "GetMargin",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Instruments with their terms, marks and open interest, ascending by number.
-        pub async fn list_instruments(
+        pub fn list_instruments(
             &mut self,
             request: impl tonic::IntoRequest<super::ListInstrumentsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListInstrumentsResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::ListInstrumentsResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.settlement.v1.SettlementService/ListInstruments",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.settlement.v1.SettlementService",
-                        "ListInstruments",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Feeds with their last prices, ascending by number.
-        pub async fn list_feeds(
+        pub fn list_feeds(
             &mut self,
             request: impl tonic::IntoRequest<super::ListFeedsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListFeedsResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::ListFeedsResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.settlement.v1.SettlementService/ListFeeds",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.settlement.v1.SettlementService",
-                        "ListFeeds",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// What would become of fills if they were a venue's next batch: for venues, before they hand one in. Changes nothing.
-        pub async fn check_fills(
+        pub fn check_fills(
             &mut self,
             request: impl tonic::IntoRequest<super::CheckFillsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::CheckFillsResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::CheckFillsResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.settlement.v1.SettlementService/CheckFills",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.settlement.v1.SettlementService",
-                        "CheckFills",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Follows what happens: fills, calls, liquidations, expiries. Events come in order and without gaps, once their height
         /// is certified. A stream that falls behind what is kept ends with OUT_OF_RANGE.
-        pub async fn subscribe_events(
+        pub fn subscribe_events(
             &mut self,
             request: impl tonic::IntoRequest<super::SubscribeEventsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::SubscribeEventsResponse>>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<tonic::Streaming<super::SubscribeEventsResponse>>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::streaming(
+                &mut self.0,
                 "/quorate.settlement.v1.SettlementService/SubscribeEvents",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.settlement.v1.SettlementService",
-                        "SubscribeEvents",
-                    ),
-                );
-            self.inner.server_streaming(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `SettlementService`.
 pub mod settlement_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with SettlementServiceServer.
-    #[async_trait]
-    pub trait SettlementService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.settlement.v1.SettlementService";
+    /// Reads the market of a chain that runs one, and follows it. Operations are handed in with
+    /// `quorate.submit.v1.SubmitService`, as canonical encodings of signed operations.
+    ///
+    /// What comes with a proof is what the certified state holds. The rest is this node's word about its newest state.
+    #[tonic::async_trait]
+    pub trait SettlementService: Send + Sync + 'static {
         /// One entry of the market's state, or that there is none, with the proof. Entries are accounts, assets, feeds,
         /// instruments, fills of orders, lines of credit and others.
         async fn get_entry(
             &self,
             request: tonic::Request<super::GetEntryRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetEntryResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetEntryResponse>, tonic::Status>;
         /// An account with its balances and positions, or that there is none, with the proof.
         async fn get_account(
             &self,
             request: tonic::Request<super::GetAccountRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetAccountResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetAccountResponse>, tonic::Status>;
         /// Where an account stands: its margin with all that waits at this node, the verdict, and what binds.
         async fn get_margin(
             &self,
             request: tonic::Request<super::GetMarginRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetMarginResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetMarginResponse>, tonic::Status>;
         /// Instruments with their terms, marks and open interest, ascending by number.
         async fn list_instruments(
             &self,
             request: tonic::Request<super::ListInstrumentsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListInstrumentsResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::ListInstrumentsResponse>, tonic::Status>;
         /// Feeds with their last prices, ascending by number.
         async fn list_feeds(
             &self,
             request: tonic::Request<super::ListFeedsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListFeedsResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::ListFeedsResponse>, tonic::Status>;
         /// What would become of fills if they were a venue's next batch: for venues, before they hand one in. Changes nothing.
         async fn check_fills(
             &self,
             request: tonic::Request<super::CheckFillsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::CheckFillsResponse>,
-            tonic::Status,
-        >;
-        /// Server streaming response type for the SubscribeEvents method.
+        ) -> Result<tonic::Response<super::CheckFillsResponse>, tonic::Status>;
         type SubscribeEventsStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<super::SubscribeEventsResponse, tonic::Status>,
+                Item = Result<super::SubscribeEventsResponse, tonic::Status>,
             >
-            + std::marker::Send
+            + Send
             + 'static;
         /// Follows what happens: fills, calls, liquidations, expiries. Events come in order and without gaps, once their height
         /// is certified. A stream that falls behind what is kept ends with OUT_OF_RANGE.
         async fn subscribe_events(
             &self,
             request: tonic::Request<super::SubscribeEventsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<Self::SubscribeEventsStream>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<Self::SubscribeEventsStream>, tonic::Status>;
     }
-    /// Reads the market of a chain that runs one, and follows it. Operations are handed in with
-    /// `quorate.submit.v1.SubmitService`, as canonical encodings of signed operations.
-    ///
-    /// What comes with a proof is what the certified state holds. The rest is this node's word about its newest state.
     #[derive(Debug)]
     pub struct SettlementServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> SettlementServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>> for SettlementServiceServer<T>
-    where
-        T: SettlementService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.settlement.v1.SettlementService/GetEntry" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetEntrySvc<T: SettlementService>(pub Arc<T>);
-                    impl<
-                        T: SettlementService,
-                    > tonic::server::UnaryService<super::GetEntryRequest>
-                    for GetEntrySvc<T> {
-                        type Response = super::GetEntryResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetEntryRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SettlementService>::get_entry(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetEntrySvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.settlement.v1.SettlementService/GetAccount" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetAccountSvc<T: SettlementService>(pub Arc<T>);
-                    impl<
-                        T: SettlementService,
-                    > tonic::server::UnaryService<super::GetAccountRequest>
-                    for GetAccountSvc<T> {
-                        type Response = super::GetAccountResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetAccountRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SettlementService>::get_account(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetAccountSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.settlement.v1.SettlementService/GetMargin" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetMarginSvc<T: SettlementService>(pub Arc<T>);
-                    impl<
-                        T: SettlementService,
-                    > tonic::server::UnaryService<super::GetMarginRequest>
-                    for GetMarginSvc<T> {
-                        type Response = super::GetMarginResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetMarginRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SettlementService>::get_margin(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetMarginSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.settlement.v1.SettlementService/ListInstruments" => {
-                    #[allow(non_camel_case_types)]
-                    struct ListInstrumentsSvc<T: SettlementService>(pub Arc<T>);
-                    impl<
-                        T: SettlementService,
-                    > tonic::server::UnaryService<super::ListInstrumentsRequest>
-                    for ListInstrumentsSvc<T> {
-                        type Response = super::ListInstrumentsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListInstrumentsRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SettlementService>::list_instruments(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ListInstrumentsSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.settlement.v1.SettlementService/ListFeeds" => {
-                    #[allow(non_camel_case_types)]
-                    struct ListFeedsSvc<T: SettlementService>(pub Arc<T>);
-                    impl<
-                        T: SettlementService,
-                    > tonic::server::UnaryService<super::ListFeedsRequest>
-                    for ListFeedsSvc<T> {
-                        type Response = super::ListFeedsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListFeedsRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SettlementService>::list_feeds(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ListFeedsSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.settlement.v1.SettlementService/CheckFills" => {
-                    #[allow(non_camel_case_types)]
-                    struct CheckFillsSvc<T: SettlementService>(pub Arc<T>);
-                    impl<
-                        T: SettlementService,
-                    > tonic::server::UnaryService<super::CheckFillsRequest>
-                    for CheckFillsSvc<T> {
-                        type Response = super::CheckFillsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::CheckFillsRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SettlementService>::check_fills(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = CheckFillsSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.settlement.v1.SettlementService/SubscribeEvents" => {
-                    #[allow(non_camel_case_types)]
-                    struct SubscribeEventsSvc<T: SettlementService>(pub Arc<T>);
-                    impl<
-                        T: SettlementService,
-                    > tonic::server::ServerStreamingService<
-                        super::SubscribeEventsRequest,
-                    > for SubscribeEventsSvc<T> {
-                        type Response = super::SubscribeEventsResponse;
-                        type ResponseStream = T::SubscribeEventsStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SubscribeEventsRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SettlementService>::subscribe_events(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = SubscribeEventsSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.server_streaming(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for SettlementServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.settlement.v1.SettlementService";
     impl<T> tonic::server::NamedService for SettlementServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: SettlementService> tonic::codegen::Service<server::Call>
+    for SettlementServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.settlement.v1.SettlementService/GetEntry" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_entry(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.settlement.v1.SettlementService/GetAccount" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_account(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.settlement.v1.SettlementService/GetMargin" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_margin(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.settlement.v1.SettlementService/ListInstruments" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .list_instruments(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.settlement.v1.SettlementService/ListFeeds" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .list_feeds(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.settlement.v1.SettlementService/CheckFills" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .check_fills(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.settlement.v1.SettlementService/SubscribeEvents" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .subscribe_events(server::read(request)?)
+                            .await
+                            .map(server::streaming)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }

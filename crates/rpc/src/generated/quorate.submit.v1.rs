@@ -133,218 +133,102 @@ impl WaitFor {
         }
     }
 }
-/// Generated client implementations.
+/// Calls `SubmitService`.
 pub mod submit_service_client {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    use tonic::codegen::http::Uri;
+    use crate::client;
     /// Takes transactions and tells what became of them.
     ///
     /// A transaction is named by its own hash, so submitting it again is harmless: it is ordered at most once and has one
     /// outcome. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
     ///
     /// An answer with an outcome of a market may have up to 64 MiB: clients that are to read any have to allow it.
-    #[derive(Debug, Clone)]
-    pub struct SubmitServiceClient<T> {
-        inner: tonic::client::Grpc<T>,
-    }
-    impl SubmitServiceClient<tonic::transport::Channel> {
-        /// Attempt to create a new client by connecting to a given endpoint.
-        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
-        where
-            D: TryInto<tonic::transport::Endpoint>,
-            D::Error: Into<StdError>,
-        {
-            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
-            Ok(Self::new(conn))
+    #[derive(Clone, Debug)]
+    pub struct SubmitServiceClient(client::Client);
+    impl SubmitServiceClient {
+        pub fn new(channel: tonic::transport::Channel) -> Self {
+            Self(client::Client::new(channel))
         }
-    }
-    impl<T> SubmitServiceClient<T>
-    where
-        T: tonic::client::GrpcService<tonic::body::Body>,
-        T::Error: Into<StdError>,
-        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
-        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
-    {
-        pub fn new(inner: T) -> Self {
-            let inner = tonic::client::Grpc::new(inner);
-            Self { inner }
-        }
-        pub fn with_origin(inner: T, origin: Uri) -> Self {
-            let inner = tonic::client::Grpc::with_origin(inner, origin);
-            Self { inner }
-        }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> SubmitServiceClient<InterceptedService<T, F>>
-        where
-            F: tonic::service::Interceptor,
-            T::ResponseBody: Default,
-            T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
-        {
-            SubmitServiceClient::new(InterceptedService::new(inner, interceptor))
-        }
-        /// Compress requests with the given encoding.
-        ///
-        /// This requires the server to support it otherwise it might respond with an
-        /// error.
+        /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.send_compressed(encoding);
-            self
+        pub fn max_decoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Enable decompressing responses.
+        /// Sends no request of more bytes.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.inner = self.inner.accept_compressed(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_decoding_message_size(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.inner = self.inner.max_encoding_message_size(limit);
-            self
+        pub fn max_encoding_message_size(self, bytes: usize) -> Self {
+            Self(self.0.max_encoding_message_size(bytes))
         }
         /// Hands in one signed transaction. Answers once it is accepted into the pool, or later if `wait` says so.
-        pub async fn submit_transaction(
+        pub fn submit_transaction(
             &mut self,
             request: impl tonic::IntoRequest<super::SubmitTransactionRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SubmitTransactionResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::SubmitTransactionResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.submit.v1.SubmitService/SubmitTransaction",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.submit.v1.SubmitService",
-                        "SubmitTransaction",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// Hands in many signed transactions at once; each succeeds or fails alone. Answers once all were judged.
-        pub async fn batch_submit_transactions(
+        pub fn batch_submit_transactions(
             &mut self,
             request: impl tonic::IntoRequest<super::BatchSubmitTransactionsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::BatchSubmitTransactionsResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::BatchSubmitTransactionsResponse>,
+                tonic::Status,
+            >,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.submit.v1.SubmitService/BatchSubmitTransactions",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new(
-                        "quorate.submit.v1.SubmitService",
-                        "BatchSubmitTransactions",
-                    ),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
         /// What became of a transaction: its receipt, the proof that the receipt is in a header, and the header's certificate.
-        pub async fn get_outcome(
+        pub fn get_outcome(
             &mut self,
             request: impl tonic::IntoRequest<super::GetOutcomeRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetOutcomeResponse>,
-            tonic::Status,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetOutcomeResponse>, tonic::Status>,
         > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::Codec::default();
-            let path = http::uri::PathAndQuery::from_static(
+            client::unary(
+                &mut self.0,
                 "/quorate.submit.v1.SubmitService/GetOutcome",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("quorate.submit.v1.SubmitService", "GetOutcome"),
-                );
-            self.inner.unary(req, path, codec).await
+                request.into_request(),
+            )
         }
     }
 }
-/// Generated server implementations.
+/// Serves `SubmitService`.
 pub mod submit_service_server {
-    #![allow(
-        unused_variables,
-        dead_code,
-        missing_docs,
-        clippy::wildcard_imports,
-        clippy::let_unit_value,
-    )]
-    use tonic::codegen::*;
-    /// Generated trait containing gRPC methods that should be implemented for use with SubmitServiceServer.
-    #[async_trait]
-    pub trait SubmitService: std::marker::Send + std::marker::Sync + 'static {
+    use std::sync::Arc;
+    use std::task::{Context, Poll};
+    use crate::server;
+    pub const SERVICE_NAME: &str = "quorate.submit.v1.SubmitService";
+    /// Takes transactions and tells what became of them.
+    ///
+    /// A transaction is named by its own hash, so submitting it again is harmless: it is ordered at most once and has one
+    /// outcome. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
+    ///
+    /// An answer with an outcome of a market may have up to 64 MiB: clients that are to read any have to allow it.
+    #[tonic::async_trait]
+    pub trait SubmitService: Send + Sync + 'static {
         /// Hands in one signed transaction. Answers once it is accepted into the pool, or later if `wait` says so.
         async fn submit_transaction(
             &self,
             request: tonic::Request<super::SubmitTransactionRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SubmitTransactionResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::SubmitTransactionResponse>, tonic::Status>;
         /// Hands in many signed transactions at once; each succeeds or fails alone. Answers once all were judged.
         async fn batch_submit_transactions(
             &self,
             request: tonic::Request<super::BatchSubmitTransactionsRequest>,
-        ) -> std::result::Result<
+        ) -> Result<
             tonic::Response<super::BatchSubmitTransactionsResponse>,
             tonic::Status,
         >;
@@ -352,272 +236,75 @@ pub mod submit_service_server {
         async fn get_outcome(
             &self,
             request: tonic::Request<super::GetOutcomeRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetOutcomeResponse>,
-            tonic::Status,
-        >;
+        ) -> Result<tonic::Response<super::GetOutcomeResponse>, tonic::Status>;
     }
-    /// Takes transactions and tells what became of them.
-    ///
-    /// A transaction is named by its own hash, so submitting it again is harmless: it is ordered at most once and has one
-    /// outcome. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
-    ///
-    /// An answer with an outcome of a market may have up to 64 MiB: clients that are to read any have to allow it.
     #[derive(Debug)]
     pub struct SubmitServiceServer<T> {
-        inner: Arc<T>,
-        accept_compression_encodings: EnabledCompressionEncodings,
-        send_compression_encodings: EnabledCompressionEncodings,
-        max_decoding_message_size: Option<usize>,
-        max_encoding_message_size: Option<usize>,
+        service: Arc<T>,
+        bytes_max: usize,
     }
     impl<T> SubmitServiceServer<T> {
-        pub fn new(inner: T) -> Self {
-            Self::from_arc(Arc::new(inner))
-        }
-        pub fn from_arc(inner: Arc<T>) -> Self {
+        pub fn new(service: T) -> Self {
             Self {
-                inner,
-                accept_compression_encodings: Default::default(),
-                send_compression_encodings: Default::default(),
-                max_decoding_message_size: None,
-                max_encoding_message_size: None,
+                service: Arc::new(service),
+                bytes_max: server::REQUEST_BYTES_MAX,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
-        where
-            F: tonic::service::Interceptor,
-        {
-            InterceptedService::new(Self::new(inner), interceptor)
-        }
-        /// Enable decompressing requests with the given encoding.
+        /// Takes requests of so many bytes, instead of 4 MiB.
         #[must_use]
-        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.accept_compression_encodings.enable(encoding);
-            self
-        }
-        /// Compress responses with the given encoding, if the client supports it.
-        #[must_use]
-        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
-            self.send_compression_encodings.enable(encoding);
-            self
-        }
-        /// Limits the maximum size of a decoded message.
-        ///
-        /// Default: `4MB`
-        #[must_use]
-        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
-            self.max_decoding_message_size = Some(limit);
-            self
-        }
-        /// Limits the maximum size of an encoded message.
-        ///
-        /// Default: `usize::MAX`
-        #[must_use]
-        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
-            self.max_encoding_message_size = Some(limit);
-            self
-        }
-    }
-    impl<T, B> tonic::codegen::Service<http::Request<B>> for SubmitServiceServer<T>
-    where
-        T: SubmitService,
-        B: Body + std::marker::Send + 'static,
-        B::Error: Into<StdError> + std::marker::Send + 'static,
-    {
-        type Response = http::Response<tonic::body::Body>;
-        type Error = std::convert::Infallible;
-        type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
-            Poll::Ready(Ok(()))
-        }
-        fn call(&mut self, req: http::Request<B>) -> Self::Future {
-            match req.uri().path() {
-                "/quorate.submit.v1.SubmitService/SubmitTransaction" => {
-                    #[allow(non_camel_case_types)]
-                    struct SubmitTransactionSvc<T: SubmitService>(pub Arc<T>);
-                    impl<
-                        T: SubmitService,
-                    > tonic::server::UnaryService<super::SubmitTransactionRequest>
-                    for SubmitTransactionSvc<T> {
-                        type Response = super::SubmitTransactionResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SubmitTransactionRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SubmitService>::submit_transaction(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = SubmitTransactionSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.submit.v1.SubmitService/BatchSubmitTransactions" => {
-                    #[allow(non_camel_case_types)]
-                    struct BatchSubmitTransactionsSvc<T: SubmitService>(pub Arc<T>);
-                    impl<
-                        T: SubmitService,
-                    > tonic::server::UnaryService<super::BatchSubmitTransactionsRequest>
-                    for BatchSubmitTransactionsSvc<T> {
-                        type Response = super::BatchSubmitTransactionsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<
-                                super::BatchSubmitTransactionsRequest,
-                            >,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SubmitService>::batch_submit_transactions(
-                                        &inner,
-                                        request,
-                                    )
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = BatchSubmitTransactionsSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/quorate.submit.v1.SubmitService/GetOutcome" => {
-                    #[allow(non_camel_case_types)]
-                    struct GetOutcomeSvc<T: SubmitService>(pub Arc<T>);
-                    impl<
-                        T: SubmitService,
-                    > tonic::server::UnaryService<super::GetOutcomeRequest>
-                    for GetOutcomeSvc<T> {
-                        type Response = super::GetOutcomeResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetOutcomeRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as SubmitService>::get_outcome(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = GetOutcomeSvc(inner);
-                        let codec = crate::codec::Codec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
-            }
+        pub fn max_decoding_message_size(self, bytes_max: usize) -> Self {
+            Self { bytes_max, ..self }
         }
     }
     impl<T> Clone for SubmitServiceServer<T> {
         fn clone(&self) -> Self {
-            let inner = self.inner.clone();
             Self {
-                inner,
-                accept_compression_encodings: self.accept_compression_encodings,
-                send_compression_encodings: self.send_compression_encodings,
-                max_decoding_message_size: self.max_decoding_message_size,
-                max_encoding_message_size: self.max_encoding_message_size,
+                service: Arc::clone(&self.service),
+                bytes_max: self.bytes_max,
             }
         }
     }
-    /// Generated gRPC service name
-    pub const SERVICE_NAME: &str = "quorate.submit.v1.SubmitService";
     impl<T> tonic::server::NamedService for SubmitServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
+    }
+    impl<T: SubmitService> tonic::codegen::Service<server::Call>
+    for SubmitServiceServer<T> {
+        type Response = server::Answer;
+        type Error = std::convert::Infallible;
+        type Future = tonic::codegen::BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, call: server::Call) -> Self::Future {
+            let service = Arc::clone(&self.service);
+            let method = match call.uri().path() {
+                "/quorate.submit.v1.SubmitService/SubmitTransaction" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .submit_transaction(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.submit.v1.SubmitService/BatchSubmitTransactions" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .batch_submit_transactions(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.submit.v1.SubmitService/GetOutcome" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_outcome(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                _ => return server::unknown(),
+            };
+            method.answer(call, self.bytes_max)
+        }
     }
 }

@@ -135,7 +135,7 @@ pub struct Certificate {
     #[prost(message, optional, tag = "2")]
     pub header: ::core::option::Option<Header>,
     /// BLS signature, a compressed G1 point of 48 bytes, over `signing_bytes` under the group key with ciphersuite
-    /// BLS_SIG_BLS12381G1_XMD:SHA-256_SSWU_RO_NUL\_.
+    /// BLS_SIG_BLS12381G1_XMD:SHA-256_SSWU_RO_NUL_.
     #[prost(bytes = "bytes", tag = "3")]
     pub signature: ::prost::bytes::Bytes,
     /// The message given to BLS, 40 bytes: the tag "finality" and the header's hash.

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_crypto::{IdentitySecret, ThresholdPublic};
+use quorate_files::genesis_file;
 use quorate_ledger::{Ledger, StateChunk, StateTree};
-use quorate_node::genesis_file;
 use quorate_types::{
     Account, Allocation, AssetId, AssetInfo, Blake3, Certificate, Decode, DomainTag, Encode, Epoch,
     Execution, Genesis, GenesisAsset, Header, Height, Member, RuleParameters, RulesNumber, ShardId,

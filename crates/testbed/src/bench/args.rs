@@ -44,6 +44,9 @@ pub(crate) struct BenchCompareArgs {
     /// Transactions a second to offer where it should not.
     #[arg(long, value_name = "TPS", default_value_t = 300_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) overload: u64,
+    /// Signed transfers a second to offer where it should not.
+    #[arg(long, value_name = "TPS", default_value_t = 30_000, value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) transfers_overload: u64,
     /// Rounds of a wave.
     #[arg(long = "w", default_value_t = 5, value_parser = clap::value_parser!(u8).range(4..=5))]
     pub(crate) wave: u8,

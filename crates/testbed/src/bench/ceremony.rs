@@ -18,8 +18,8 @@ use quorate_dkg::{
     Addition, Ceremony, Definition, Enrolment, HIGH, Keys, Purpose, SignedDealing, Transcript,
     VALIDATED_TOGETHER, transcript_hash,
 };
+use quorate_files::{Audience, Existing, write_file};
 use quorate_node::ceremony::RayonParallel;
-use quorate_node::files::{Audience, Existing, write_file};
 use quorate_types::{Encode, Signature, ValidatorIndex};
 use serde::Serialize;
 

@@ -13,7 +13,7 @@ use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output;
 use quorate_console::tell;
-use quorate_node::config::Pruning;
+use quorate_files::config::Pruning;
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
 use tempfile::TempDir;
@@ -46,6 +46,7 @@ struct Report {
     seconds: u64,
     load_tps: u64,
     overload_tps: u64,
+    transfers_overload_tps: u64,
     figures: Vec<Line>,
 }
 
@@ -110,6 +111,7 @@ pub(super) async fn run(args: &BenchCompareArgs, json: bool) -> Result<(), Failu
         seconds: args.seconds,
         load_tps: args.load,
         overload_tps: args.overload,
+        transfers_overload_tps: args.transfers_overload,
         figures: figures
             .map(|(row, figure, pairs)| line(row, figure, &pairs))
             .collect(),
@@ -179,6 +181,7 @@ async fn turn(
     let rate = match row {
         Row::Idle => 0,
         Row::Overload => args.overload,
+        Row::TransfersOverload => args.transfers_overload,
         _ => args.load,
     };
     let measured = if row.execution() == Execution::Opaque {

@@ -12,8 +12,8 @@ use std::time::Duration;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output::{self, grouped};
 use quorate_console::tell;
-use quorate_node::config::{Config, Pruning};
-use quorate_node::files::{Audience, Existing, write_file};
+use quorate_files::config::{Config, Pruning};
+use quorate_files::{Audience, Existing, write_file};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
 

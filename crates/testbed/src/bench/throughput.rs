@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::{self, grouped};
 use quorate_console::tell;
-use quorate_node::config::Pruning;
+use quorate_files::config::Pruning;
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
 

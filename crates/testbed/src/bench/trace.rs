@@ -8,8 +8,8 @@ use std::path::Path;
 use anyhow::Context;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_node::config::Config;
-use quorate_node::files::{Audience, Existing, write_file};
+use quorate_files::config::Config;
+use quorate_files::{Audience, Existing, write_file};
 use quorate_node::journey::{Mark, Step, TARGET};
 use serde::Serialize;
 

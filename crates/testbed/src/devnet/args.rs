@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_node::config::Pruning;
+use quorate_files::config::Pruning;
 use quorate_types::{Execution, RulesNumber};
 
 use crate::layout::hosts::Hosts;

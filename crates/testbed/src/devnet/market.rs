@@ -15,7 +15,7 @@ use quorate_console::notes::Notes;
 use quorate_console::output::{self, grouped, write};
 use quorate_console::tell;
 use quorate_console::trust::Trust;
-use quorate_node::config::Pruning;
+use quorate_files::config::Pruning;
 use quorate_settlement::Market;
 use quorate_settlement::log::Recorder;
 use quorate_settlement::synthetic::{self, Cast, Generator, Span};

@@ -19,10 +19,10 @@ use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_dkg::reshare::{Handover, Ordered, Reshare};
 use quorate_dkg::{Ceremony, Definition, Enrolment, Previous, Purpose, SignedDealing};
+use quorate_files::config::{Config, Listen, Peer};
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_files::{Audience, Existing, write_file};
 use quorate_ledger::duties::record::Progress;
-use quorate_node::config::{Config, Listen, Peer};
-use quorate_node::files::{Audience, Existing, write_file};
-use quorate_node::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_types::{
     Epoch, Genesis, Member, NextCommittee, RulesNumber, ShardId, Signature, TranscriptHash,
     ValidatorIndex,
@@ -291,7 +291,7 @@ impl Turns {
                 &mut random::generator(),
             )
             .write_new(&path)?;
-            quorate_node::seat::write(&path, [next])?;
+            quorate_files::seat::write(&path, [next])?;
             edit(&seat.files.config, |config| {
                 if position == last {
                     config.share_keystore = path.clone();

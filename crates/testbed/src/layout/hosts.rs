@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::str::FromStr;
 
-use quorate_node::address::check_reachable;
-use quorate_node::config::{Listen, Peer, Pruning};
-use quorate_node::files::{Audience, Existing, write_file};
+use quorate_files::address::check_reachable;
+use quorate_files::config::{Listen, Peer, Pruning};
+use quorate_files::{Audience, Existing, write_file};
 
 use super::Network;
 

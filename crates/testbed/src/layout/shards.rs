@@ -8,7 +8,7 @@ use quorate_console::genesis::bound;
 use quorate_console::random;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
-use quorate_node::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_settlement::synthetic::{self, Cast, Span};
 use quorate_types::{
     BeaconGenesis, BeaconRules, Execution, FirstValidator, Hash32, MarketGenesis, Placement,

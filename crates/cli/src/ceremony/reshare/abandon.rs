@@ -7,7 +7,7 @@ use quorate_console::ceremony::directory::Directory;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_dkg::Ceremony;
-use quorate_node::keystore;
+use quorate_files::keystore;
 use serde::Serialize;
 
 use super::ready;

@@ -6,7 +6,7 @@ use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::transcript::read_bounded;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_dkg::SignedDealing;
-use quorate_node::files::{Audience, Existing, write_file};
+use quorate_files::{Audience, Existing, write_file};
 use quorate_types::limits::COMMITTEE_MAX;
 use quorate_types::{CeremonyId, CodecError, Decode, Encode, Reader, encode_list};
 

@@ -10,7 +10,7 @@ use quorate_console::{keys, output};
 use quorate_crypto::pvss::ChunkTable;
 use quorate_dkg::Ceremony;
 use quorate_dkg::reshare::{Handover, Ready};
-use quorate_node::files::{Audience, Existing, write_file};
+use quorate_files::{Audience, Existing, write_file};
 use quorate_types::{CeremonyId, Decode, Encode, ValidatorIndex};
 use serde::Serialize;
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::statvfs::statvfs;
 use quorate_console::output::grouped;
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 
 use super::finding::Finding;
 

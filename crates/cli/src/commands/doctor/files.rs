@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use quorate_crypto::IdentitySecret;
-use quorate_node::config::Config;
-use quorate_node::keystore::{Keystore, KeystoreError, Passphrase, PublicKey};
-use quorate_node::{genesis_file, seat, sitting};
+use quorate_files::config::Config;
+use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, PublicKey};
+use quorate_files::{genesis_file, seat};
+use quorate_node::sitting;
 use quorate_types::{Committee, Genesis, IdentityKey, ValidatorIndex};
 
 use super::finding::Finding;

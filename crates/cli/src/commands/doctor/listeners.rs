@@ -4,8 +4,8 @@ use std::io::{self, ErrorKind};
 use std::net::TcpListener;
 use std::os::unix::net::UnixStream;
 
-use quorate_node::address::ListenAddress;
-use quorate_node::config::Config;
+use quorate_files::address::ListenAddress;
+use quorate_files::config::Config;
 use quorate_node::database;
 
 use super::finding::Finding;

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use quorate_console::output::grouped;
 use quorate_console::random;
 use quorate_crypto::IdentitySecret;
+use quorate_files::config::{Config, Peer};
 use quorate_node::api::PEER_VERSION;
-use quorate_node::config::{Config, Peer};
 use quorate_node::net::{
     AddressFault, PeerTls, TlsError, WrongServer, identity_at, peer_channel, peer_client,
 };
@@ -18,7 +18,6 @@ use quorate_rpc::{ErrorReason, reason_of};
 use quorate_types::{Committee, Genesis, IdentityKey, ValidatorIndex};
 use tokio::time::timeout;
 use tonic::Status;
-use tonic::transport::Channel;
 
 use super::files::Known;
 use super::finding::Finding;
@@ -156,7 +155,7 @@ impl Visitor {
     }
 
     /// Asks twice: the first answer takes as long as a connection.
-    async fn greet(&self, mut client: ConsensusServiceClient<Channel>) -> Result<Greeting, Status> {
+    async fn greet(&self, mut client: ConsensusServiceClient) -> Result<Greeting, Status> {
         client.hello(self.hello.clone()).await?;
         let before = unix_millis();
         let hello = client.hello(self.hello.clone()).await?.into_inner();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::output::grouped;
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 use quorate_node::net::Authorities;
 use quorate_rpc::common::v1::ServiceInfo;
 use quorate_types::{ChainId, Network, ShardId};

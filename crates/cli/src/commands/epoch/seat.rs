@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use quorate_crypto::ShareSecret;
-use quorate_node::files::read_text;
+use quorate_files::read_text;
 use quorate_types::{NextCommittee, RulesNumber, Signature, ValidatorIndex};
 use serde::{Deserialize, Serialize};
 

@@ -10,7 +10,7 @@ use quorate_console::client::Client;
 use quorate_console::epoch;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::trust::Trust;
-use quorate_node::genesis_file;
+use quorate_files::genesis_file;
 use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_types::TransactionId;
 use tokio::task::JoinSet;

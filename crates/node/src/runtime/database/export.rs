@@ -19,6 +19,7 @@
 use std::io::Write;
 use std::path::Path;
 
+use quorate_files::{Audience, Existing, WriteError, write_file_with};
 use quorate_ledger::Ledger;
 use quorate_store::tables::Tables;
 use quorate_types::{
@@ -32,7 +33,6 @@ use super::super::store;
 use super::import::FileSummary;
 use super::verify::words_of;
 use super::{Chain, DatabaseError, Directory, Fault, Progress};
-use crate::files::{Audience, Existing, WriteError, write_file_with};
 
 /// What every such file begins with; the last byte is the version.
 pub(super) const MAGIC: [u8; 8] = *b"QRTCHAI\x02";

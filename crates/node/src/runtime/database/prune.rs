@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use quorate_files::config::Pruning;
 use quorate_store::disk::OsDisk;
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::Position;
@@ -15,7 +16,6 @@ use super::super::pruning::Floor;
 use super::super::store::Disks;
 use super::super::{recovery, store, term};
 use super::{DatabaseError, Directory, Progress};
-use crate::config::Pruning;
 
 /// What pruning dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

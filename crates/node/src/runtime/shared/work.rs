@@ -4,12 +4,14 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
 
 use bytes::Bytes;
-use quorate_ledger::PreparedBlock;
+use quorate_consensus::VerifiedBlock;
+use quorate_types::Execution;
 use quorate_validator::{FinalityStatus, Input, Job, Proposal, Verification};
 
 use super::{Flight, Shared};
 use crate::journey::{self, Step};
 use crate::runtime::backlog::weight;
+use crate::runtime::preparation::Check;
 use crate::time::unix_millis;
 
 impl Shared {
@@ -32,6 +34,23 @@ impl Shared {
             Ok(()) => shared.verify(),
             Err(job) => shared.sign(job),
         });
+    }
+
+    /// Has a block's transactions decoded and verified while agreement goes on.
+    pub(super) fn prepare(self: &Arc<Self>, block: &VerifiedBlock, check: Check) {
+        let check = match self.genesis.execution {
+            Execution::Opaque | Execution::Beacon => return,
+            Execution::Market => Check::Alone,
+            Execution::Ledger => check,
+        };
+        if let Some(due) = self.preparation.add(&block.shared(), check) {
+            let shared = Arc::clone(self);
+            self.verifiers.spawn(move || {
+                shared
+                    .preparation
+                    .prepare(&due, &shared.archive.latest_snapshot());
+            });
+        }
     }
 
     fn sign(self: &Arc<Self>, job: Job) {
@@ -104,7 +123,7 @@ impl Shared {
             Ok(block) => {
                 journey::block(Step::Built, &block.reference());
                 if !taken.restored {
-                    self.prepare(&block, PreparedBlock::authenticated);
+                    self.prepare(&block, Check::Admitted);
                 }
                 self.answer(Input::Built(block));
             }

@@ -8,10 +8,10 @@ use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_sync::{History, HistoryError, Keys};
 use quorate_types::{Certificate, CodecError, Decode, Height, ValidatorIndex};
 use tokio_util::sync::CancellationToken;
-use tonic::transport::Channel;
 
 use super::super::error::NodeError;
 use super::super::shared::Shared;
+use crate::tasks;
 
 /// How long an answer may take.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// Whom to ask.
 pub(crate) struct Backfill {
     pub(crate) shared: Arc<Shared>,
-    pub(crate) peers: Vec<(ValidatorIndex, SyncServiceClient<Channel>)>,
+    pub(crate) peers: Vec<(ValidatorIndex, SyncServiceClient)>,
 }
 
 /// Why a peer's certificates are not taken.
@@ -117,7 +117,7 @@ impl Backfill {
         write: impl FnOnce(&Shared) -> Result<(), NodeError> + Send + 'static,
     ) -> Result<(), NodeError> {
         let shared = Arc::clone(&self.shared);
-        let written = tokio::task::spawn_blocking(move || write(&shared));
+        let written = tasks::blocking(move || write(&shared));
         written
             .await
             .unwrap_or(Err(NodeError::ThreadEnded("history")))
@@ -143,7 +143,7 @@ impl Backfill {
         }
         let shared = Arc::clone(&self.shared);
         let mut next = history.clone();
-        let verified = tokio::task::spawn_blocking(move || {
+        let verified = tasks::blocking(move || {
             let certificates: Result<Vec<Certificate>, CodecError> = encoded
                 .iter()
                 .map(|bytes| Certificate::from_bytes(bytes))

@@ -47,7 +47,7 @@ const COMMITS_BYTES_MAX: usize = 42 * COMMIT_BLOCKS_MAX as usize + 4 * 1024 * 10
 /// How often progress is told.
 const TELL: Duration = Duration::from_secs(2);
 
-pub(crate) type Client = SyncServiceClient<Channel>;
+pub(crate) type Client = SyncServiceClient;
 
 /// A client of a peer's service, for all but commits: nobody gets more room than what it is asked for takes.
 pub(crate) fn client(channel: Channel) -> Client {

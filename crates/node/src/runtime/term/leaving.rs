@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_files::config::Config;
+use quorate_files::keystore::Secrets;
 use quorate_ledger::StateChunk;
 use quorate_rpc::peer::v1::GetTermRequest;
 use quorate_sync::{CommitRecord, Point, Term};
@@ -24,9 +26,8 @@ use super::super::seats::{Newcomer, kept, may_sit};
 use super::super::sync::{Client, client};
 use super::{verified, write};
 use crate::api::{Drain, SyncApi, SyncSource, ViewError};
-use crate::config::Config;
-use crate::keystore::Secrets;
 use crate::net::{PeerTls, peer_channel, serve_members};
+use crate::tasks;
 
 /// How long a peer may take to say which committee sits.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -193,7 +194,7 @@ impl Word {
         })?;
         let services = Routes::new(SyncApi::new(Arc::new(Told(term.clone()))).into_server());
         let stopped = stop.clone().cancelled_owned();
-        let server = tokio::spawn(async move {
+        let server = tasks::spawn(async move {
             let served =
                 serve_members(listener, Arc::new(tls), services, Drain::default(), stopped);
             if let Err(error) = served.await {

@@ -16,9 +16,9 @@ use tonic::transport::Channel;
 
 use super::world::{HANG, World, completed, stop_all};
 
-async fn client(node: &CeremonyNode) -> CeremonyServiceClient<Channel> {
+async fn client(node: &CeremonyNode) -> CeremonyServiceClient {
     let url = node.addresses().admin.url();
-    CeremonyServiceClient::connect(url).await.unwrap()
+    CeremonyServiceClient::new(Channel::from_shared(url).unwrap().connect().await.unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -24,6 +24,7 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio_rustls::TlsAcceptor;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::transport::Channel;
 use tonic::transport::Server;
 use tonic::{Request, Response, Status};
 
@@ -152,7 +153,13 @@ async fn a_dealer_of_nonsense_is_convicted_on_disk_and_to_the_operator() {
         completed(node).await;
     }
     let admin = format!("http://{}", nodes[1].addresses().admin);
-    let mut operator = CeremonyServiceClient::connect(admin).await.unwrap();
+    let mut operator = CeremonyServiceClient::new(
+        Channel::from_shared(admin)
+            .unwrap()
+            .connect()
+            .await
+            .unwrap(),
+    );
     let request = ListCeremonyEvidenceRequest::default();
     let page = operator.list_ceremony_evidence(request).await.unwrap();
     let shown = page.into_inner().evidence;

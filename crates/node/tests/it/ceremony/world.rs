@@ -8,11 +8,11 @@ use std::time::Duration;
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_dkg::{Ceremony, Definition, Enrolment, Purpose, Transcript};
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_node::ceremony::{
     CeremonyConfig, CeremonyError, CeremonyNode, CeremonySecrets, CeremonyStatus, SHARE_FILE,
     TRANSCRIPT_FILE, Until,
 };
-use quorate_node::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_types::{Decode, ValidatorIndex};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;

@@ -9,12 +9,11 @@ use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::ledger::v1::subscribe_finality_response::Event;
 use quorate_rpc::ledger::v1::{SubscribeFinalityRequest, SubscribeFinalityResponse};
 use quorate_rpc::{ErrorReason, metadata_of, reason_of};
-use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
 use super::chain::{Chain, HEIGHTS, connect, serve};
 
-type Ledger = LedgerServiceClient<Channel>;
+type Ledger = LedgerServiceClient;
 
 async fn subscribe(
     client: &Ledger,

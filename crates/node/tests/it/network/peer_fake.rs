@@ -22,7 +22,6 @@ use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tonic::Status;
-use tonic::transport::Channel;
 
 use super::chain::{CHAIN, certificate, header};
 
@@ -254,7 +253,7 @@ pub(crate) async fn listen_with(
     }
 }
 
-pub(crate) type Client = ConsensusServiceClient<Channel>;
+pub(crate) type Client = ConsensusServiceClient;
 
 /// A client that expects member `expected` at `address`.
 pub(crate) fn dial(tls: &PeerTls, expected: u16, address: SocketAddr) -> Client {

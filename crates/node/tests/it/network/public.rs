@@ -19,7 +19,6 @@ use quorate_rpc::submit::v1::{
 use quorate_rpc::{ErrorReason, metadata_of, reason_of, retry_after_of};
 use quorate_types::{Account, Certificate, Encode, Header, MerkleProof, Peaks, TransactionId};
 use tokio_stream::StreamExt;
-use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
@@ -31,8 +30,8 @@ use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 
 use super::chain::{Chain, HEIGHTS, account, certificate, connect, header, receipt, serve};
 
-type Submit = SubmitServiceClient<Channel>;
-type Ledger = LedgerServiceClient<Channel>;
+type Submit = SubmitServiceClient;
+type Ledger = LedgerServiceClient;
 
 fn submit(transaction: impl Into<Bytes>) -> SubmitTransactionRequest {
     SubmitTransactionRequest {

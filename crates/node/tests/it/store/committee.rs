@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use quorate_crypto::dealer::deal;
 use quorate_crypto::identity::IdentitySecret;
+use quorate_files::address::ListenAddress;
+use quorate_files::config::{Config, Listen, Peer};
+use quorate_files::genesis_file;
+use quorate_files::keystore::Secrets;
 use quorate_light::TrustedKey;
-use quorate_node::address::ListenAddress;
-use quorate_node::config::{Config, Listen, Peer};
-use quorate_node::genesis_file;
-use quorate_node::keystore::Secrets;
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse, ListEvidenceRequest};
@@ -34,7 +34,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 use tempfile::TempDir;
 use tonic::Status;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Endpoint;
 
 use crate::free_address;
 use crate::network::browser::ask;
@@ -289,10 +289,10 @@ impl Committee {
 /// A running validator and its clients.
 pub(crate) struct Seat {
     pub(crate) node: Node,
-    pub(crate) submit: SubmitServiceClient<Channel>,
-    ledger: LedgerServiceClient<Channel>,
-    admin: AdminServiceClient<Channel>,
-    pub(crate) settlement: SettlementServiceClient<Channel>,
+    pub(crate) submit: SubmitServiceClient,
+    ledger: LedgerServiceClient,
+    admin: AdminServiceClient,
+    pub(crate) settlement: SettlementServiceClient,
 }
 
 impl Seat {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use quorate_node::config::Config;
+use quorate_files::config::Config;
 use quorate_node::{Node, NodeError};
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;

@@ -3,7 +3,7 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use quorate_node::config::Pruning;
+use quorate_files::config::Pruning;
 use quorate_node::database::{
     self, Check, DatabaseError, Directory, Fault, FileSummary, Part, check_file,
 };

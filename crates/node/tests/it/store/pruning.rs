@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
+use quorate_files::config::{Config, Pruning};
 use quorate_node::NodeError;
-use quorate_node::config::{Config, Pruning};
 use quorate_node::net::{PeerTls, peer_channel, peer_client};
 use quorate_rpc::peer::v1::{HelloRequest, SubscribeRequest};
 use quorate_rpc::{ErrorReason, metadata_of, reason_of};

@@ -2,8 +2,8 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use quorate_node::config::Config;
-use quorate_node::keystore::Secrets;
+use quorate_files::config::Config;
+use quorate_files::keystore::Secrets;
 use quorate_node::{Node, NodeError};
 use quorate_store::disk::DiskError;
 use quorate_types::ValidatorIndex;

@@ -4,10 +4,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use quorate_crypto::ThresholdPublic;
+use quorate_files::config::Config;
+use quorate_files::keystore::Secrets;
+use quorate_files::seat;
 use quorate_ledger::MADE_UP;
-use quorate_node::config::Config;
-use quorate_node::keystore::Secrets;
-use quorate_node::{Node, NodeError, StartOptions, seat};
+use quorate_node::{Node, NodeError, StartOptions};
 use quorate_types::{
     CommitteeHash, Encode, Epoch, Execution, Member, NextCommittee, RulesNumber, Signature,
     ThresholdKey, ValidatorIndex,

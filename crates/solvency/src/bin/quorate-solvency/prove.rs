@@ -9,9 +9,9 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
 use quorate_console::trust::unverified;
 use quorate_console::{output, tell};
+use quorate_files::genesis_file;
+use quorate_files::{Audience, Existing, write_file};
 use quorate_node::database::{DatabaseError, ExportedState, read_state};
-use quorate_node::files::{Audience, Existing, write_file};
-use quorate_node::genesis_file;
 use quorate_solvency::{Holdings, ProveError, SolvencyFile, State};
 use quorate_types::{
     AssetId, AssetInfo, Claim, ContentField, Decode, Encode, KeySource, ProofBundle, StateKey,

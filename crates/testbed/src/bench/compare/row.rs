@@ -19,15 +19,18 @@ pub(crate) enum Row {
     Transfers,
     /// Four validators that are offered more opaque transactions than they can order.
     Overload,
+    /// Four validators that are offered more signed transfers than they can execute.
+    TransfersOverload,
 }
 
 impl Row {
-    pub(crate) const ALL: [Self; 5] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::Idle,
         Self::OpaqueOfFour,
         Self::OpaqueOfTen,
         Self::Transfers,
         Self::Overload,
+        Self::TransfersOverload,
     ];
 
     /// As the command line has it.
@@ -38,6 +41,7 @@ impl Row {
             Self::OpaqueOfTen => "opaque-10",
             Self::Transfers => "transfers",
             Self::Overload => "overload",
+            Self::TransfersOverload => "transfers-overload",
         }
     }
 
@@ -50,7 +54,7 @@ impl Row {
 
     pub(super) const fn execution(self) -> Execution {
         match self {
-            Self::Transfers => Execution::Ledger,
+            Self::Transfers | Self::TransfersOverload => Execution::Ledger,
             _ => Execution::Opaque,
         }
     }
@@ -66,6 +70,9 @@ impl Row {
             ],
             Self::Transfers => &[Figure::Processor],
             Self::Overload => &[Figure::Committed, Figure::CertificateP50],
+            Self::TransfersOverload => {
+                &[Figure::Committed, Figure::CertificateP50, Figure::Processor]
+            }
         }
     }
 }

@@ -7,9 +7,9 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use quorate_console::failure::Failure;
 use quorate_console::tell;
+use quorate_files::config::Config;
+use quorate_files::keystore::Secrets;
 use quorate_node::api::{ConsensusApi, SyncApi};
-use quorate_node::config::Config;
-use quorate_node::keystore::Secrets;
 use quorate_node::net::{PeerTls, Traffic, peer_channel, peer_client, serve_peers};
 use quorate_rpc::peer::v1::consensus_service_client::ConsensusServiceClient;
 use quorate_rpc::peer::v1::envelope::Body;
@@ -19,7 +19,6 @@ use quorate_validator::BlsCryptography;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
-use tonic::transport::Channel;
 
 use super::source::{Source, Style};
 use crate::layout::Network;
@@ -51,7 +50,7 @@ pub(crate) struct Done {
     pub(super) turned_away: u64,
 }
 
-type Client = ConsensusServiceClient<Channel>;
+type Client = ConsensusServiceClient;
 
 impl Flooder {
     /// Begins to flood all others as the member at `position`, which does not run.

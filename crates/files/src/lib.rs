@@ -1,0 +1,15 @@
+//! The files that operators handle: configuration, genesis, enrolments and definitions of ceremonies, key stores.
+#![forbid(unsafe_code)]
+// They panic where they cannot write.
+#![deny(clippy::print_stdout, clippy::print_stderr)]
+
+pub mod address;
+pub mod ceremony_file;
+pub mod config;
+pub mod genesis_file;
+mod json_text;
+pub mod keystore;
+mod plain;
+pub mod seat;
+
+pub use plain::{Audience, Existing, WriteError, read_text, text, write_file, write_file_with};

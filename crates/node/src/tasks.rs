@@ -1,0 +1,25 @@
+//! Starts tasks. The runtime's code is compiled again for each type of task, so here all have one type.
+
+use std::any::Any;
+
+use futures_util::future::BoxFuture;
+use tokio::task::{JoinError, JoinHandle};
+
+type Anything = Box<dyn Any + Send>;
+
+/// Starts a task.
+pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
+    tokio::spawn(Box::pin(task) as BoxFuture<'static, ()>)
+}
+
+/// Starts work on a thread that may block. It is done whether or not anybody waits for what it gives.
+pub(crate) fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> impl Future<Output = Result<T, JoinError>> {
+    let done = start(Box::new(|| Box::new(work())));
+    async { Ok(*done.await?.downcast().expect("the work gives this type")) }
+}
+
+fn start(work: Box<dyn FnOnce() -> Anything + Send>) -> JoinHandle<Anything> {
+    tokio::task::spawn_blocking(work)
+}
