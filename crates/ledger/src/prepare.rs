@@ -47,7 +47,7 @@ pub(crate) struct Formed {
 }
 
 /// What a block has shown of its author so far. An honest one takes only what it has verified, so that from rules 2 on nothing of a
-/// block counts after the first false signature or certificate: junk costs everybody no more than its first piece.
+/// block counts after the first false signature or certificate: nobody has to look for all that is false in junk.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Conduct {
     rules: RulesNumber,
@@ -289,6 +289,8 @@ fn signers<'a>(
     snapshot: &Snapshot,
 ) -> (Vec<Claim<'a>>, Vec<&'a mut Option<Verdict>>) {
     let known = items.flatten().filter_map(|formed| {
+        // What nobody has looked into does not count.
+        formed.content.as_ref()?;
         let owner = signer_of(snapshot, &formed.signed)?;
         Some(((&formed.signed, owner), &mut formed.verified))
     });

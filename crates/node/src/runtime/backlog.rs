@@ -9,9 +9,13 @@ use std::time::Duration;
 
 use quorate_types::Timestamp;
 
-/// How long what is taken may wait in queues, in microseconds. The way to a commit comes on top, for which twice the quickest that was
-/// seen is allowed: with less than that, a committee whose members are far apart would run dry.
+/// How long what is taken may wait in queues, in microseconds. Twice the way to a commit comes on top: with less than the way, a
+/// committee whose members are far apart would run dry.
 const QUEUED_MOST: u64 = 300_000;
+/// The way counts for so long at most: what takes longer is a halt.
+const WAY_MOST: u64 = 1_000_000;
+/// For so long after somebody was refused, long ways are put down to queues.
+const CROWDED: u64 = 5_000_000;
 /// So much may wait in any case: an idle chain does not show what it can do.
 const ALWAYS: u64 = 1_000 * 512;
 /// What a transaction counts for besides its bytes.
@@ -40,8 +44,10 @@ struct State {
     executed: Option<u64>,
     /// When that was so much.
     at: Timestamp,
-    /// The least time that a transaction took to be executed, in microseconds.
-    quickest: Option<u64>,
+    /// How long a transaction takes to be executed if it meets no queue, in microseconds.
+    way: Option<u64>,
+    /// Until when it counts that somebody was refused.
+    crowded_until: Timestamp,
 }
 
 /// Transactions that are being checked. They are in the pool, or refused, once this is dropped.
@@ -77,6 +83,7 @@ impl Backlog {
             // Where nothing waits, whatever comes at once is taken.
             if waiting > 0 && waiting + taken + each > most {
                 busy = Some(state.busy(now, waiting + taken));
+                state.crowded_until = now.plus_micros(CROWDED);
                 break;
             }
             count += 1;
@@ -104,8 +111,7 @@ impl Backlog {
     /// So much of an own block was executed, the last of which had `arrived` then.
     pub(crate) fn execute(&self, now: Timestamp, weight: u64, arrived: Timestamp) {
         let mut state = self.state();
-        let took = now.micros_since(arrived);
-        state.quickest = Some(state.quickest.map_or(took, |least| least.min(took)));
+        state.note_way(now, now.micros_since(arrived).min(WAY_MOST));
         state.proposed -= weight;
         let before = state.executed_at(now).unwrap_or_default();
         (state.executed, state.at) = (Some(before + weight), now);
@@ -118,6 +124,18 @@ impl Backlog {
 }
 
 impl State {
+    /// A shorter way counts at once. A longer one counts little by little, and only while little waits: else queues would make room
+    /// for themselves.
+    fn note_way(&mut self, now: Timestamp, took: u64) {
+        let way = self.way.map_or(took, |way| way.min(took));
+        let is_calm = now >= self.crowded_until && self.proposed <= ALWAYS / 4;
+        self.way = Some(if is_calm {
+            way + (took - way) / 16
+        } else {
+            way
+        });
+    }
+
     /// What was executed lately, as of now.
     fn executed_at(&self, now: Timestamp) -> Option<u64> {
         let executed = self.executed?;
@@ -135,7 +153,7 @@ impl State {
     /// How much may wait.
     fn most(&self, now: Timestamp) -> u64 {
         let executed = self.executed_at(now);
-        let wait = QUEUED_MOST + 2 * self.quickest.unwrap_or_default();
+        let wait = QUEUED_MOST + 2 * self.way.unwrap_or_default();
         executed.map_or(u64::MAX, |executed| {
             (executed.saturating_mul(wait) / MEMORY).max(ALWAYS)
         })
@@ -236,6 +254,12 @@ mod tests {
         let (before, _) = admitted(&near, now, 1, 5_000);
         near.execute(Timestamp(now), 0, Timestamp(0));
         assert_eq!(admitted(&near, now, 1, 5_000).0, before);
+        // Once nobody is refused any more, it is the way that has become longer.
+        for _ in 0..200 {
+            near.execute(Timestamp(now + CROWDED), 0, Timestamp(0));
+        }
+        let way = near.state().way.unwrap();
+        assert!((WAY_MOST - 100..=WAY_MOST).contains(&way), "{way}");
     }
 
     #[test]

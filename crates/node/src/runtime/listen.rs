@@ -36,6 +36,8 @@ use crate::tasks;
 
 /// Most connections that read metrics at once.
 const METRICS_CONNECTIONS_MAX: usize = 64;
+/// Most requests of one of them at once, if it speaks HTTP/2: each holds a page until that is read.
+const METRICS_STREAMS_MAX: u32 = 4;
 
 /// The listeners, bound before anything else is touched: a port in use is the commonest mistake.
 pub(crate) struct Listeners {
@@ -193,6 +195,7 @@ pub(crate) fn serve_metrics(
     tasks::spawn(async move {
         let router = Server::builder()
             .accept_http1(true)
+            .max_concurrent_streams(METRICS_STREAMS_MAX)
             .add_routes(router.into());
         let served = serve_connections(router, readers.into_stream(), Box::pin(stop.cancelled()));
         if let Err(error) = served.await {

@@ -15,6 +15,9 @@ use super::budget::{ByteBudget, Held};
 
 /// Transactions that are enough for a batch: more of them hardly cost less each, and would keep execution waiting for longer.
 const BATCH: u32 = 1_024;
+/// Most bytes of a transaction in a block that gathers. Payments have fewer; a certificate, which takes a hundred times as long to
+/// check and gains nothing by waiting, has more.
+const PLAIN_BYTES_MAX: usize = 400;
 /// Bytes of blocks that are here, over all authors: each has an equal part, and at least the largest block's. Decoded they take up
 /// about three times as much. What does not fit is prepared when it is executed.
 const BYTES_MAX: usize = 64 << 20;
@@ -22,7 +25,7 @@ const BYTES_MAX: usize = 64 << 20;
 /// How the signatures of a block are checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Check {
-    /// With those of other blocks, unless it is large or its author has spoilt a batch.
+    /// With those of other blocks, unless it is large, has more than payments, or its author has spoilt a batch.
     Together,
     /// By themselves, at once.
     Alone,
@@ -66,13 +69,13 @@ impl Preparation {
     /// Takes a block, unless it is here already. Gives those that some thread should [prepare](Self::prepare) now.
     pub(crate) fn add(&self, block: &Arc<Block>, mut check: Check) -> Option<Vec<BlockRef>> {
         let (reference, count) = (block.reference(), block.transaction_count());
+        let is_plain = count < BATCH && block.payload().all(|bytes| bytes.len() <= PLAIN_BYTES_MAX);
         let mut state = self.state();
         if count == 0 || state.blocks.contains_key(&reference) {
             return None;
         }
         let room = self.room[block.author().position()].try_take(block.bytes().len())?;
-        if check == Check::Together && (count >= BATCH || state.spoilers.contains(&block.author()))
-        {
+        if check == Check::Together && (!is_plain || state.spoilers.contains(&block.author())) {
             check = Check::Alone;
         }
         let stage = Stage::Waiting(Arc::clone(block), check);

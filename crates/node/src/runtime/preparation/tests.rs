@@ -5,8 +5,8 @@ use quorate_crypto::IdentitySecret;
 use quorate_ledger::Ledger;
 use quorate_types::{
     AssetId, BlockBuilder, Body, DomainTag, Encode, Epoch, Execution, Genesis, GenesisAsset,
-    IdentitySignature, KeySignature, Member, RuleParameters, RulesNumber, ShardId, Signature,
-    SignedTransaction, ThresholdKey, Transaction,
+    Header, IdentitySignature, KeySignature, Member, RuleParameters, RulesNumber, ShardId,
+    Signature, SignedTransaction, ThresholdKey, Transaction,
 };
 
 use super::*;
@@ -82,8 +82,12 @@ fn block(author: u16, round: u64, count: u32, signer: u8) -> Arc<Block> {
         }],
     )
     .to_bytes();
+    block_of(author, round, count, &bytes)
+}
+
+fn block_of(author: u16, round: u64, count: u32, bytes: &[u8]) -> Arc<Block> {
     let builder = BlockBuilder::new(
-        &chain,
+        &genesis().chain_id(),
         ShardId(0),
         Epoch(0),
         ValidatorIndex(author),
@@ -91,7 +95,7 @@ fn block(author: u16, round: u64, count: u32, signer: u8) -> Arc<Block> {
         0,
         &[] as &[BlockRef],
         &Signature([0; 48]),
-        std::iter::repeat_n(bytes.as_slice(), count as usize),
+        std::iter::repeat_n(bytes, count as usize),
     );
     Arc::new(builder.finish(&IdentitySignature([0; 64])).unwrap())
 }
@@ -101,10 +105,12 @@ fn small_blocks_gather_until_they_are_a_batch_and_large_ones_do_not() {
     let (preparation, _) = start();
     let [first, large, last] =
         [(0, BATCH - 1), (1, BATCH), (2, 1)].map(|(author, count)| block(author, 1, count, OWNER));
-    let add = |block| preparation.add(block, Check::Together);
+    let add = |block: &Arc<Block>| preparation.add(block, Check::Together);
     assert_eq!(add(&first), None);
     assert_eq!(add(&first), None, "it counts once");
     assert_eq!(add(&large), Some(vec![large.reference()]));
+    let certified = block_of(3, 1, 1, &[0; Header::LENGTH + Signature::LENGTH]);
+    assert_eq!(add(&certified), Some(vec![certified.reference()]));
     assert_eq!(add(&last), Some(vec![first.reference(), last.reference()]));
 }
 
