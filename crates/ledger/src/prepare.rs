@@ -116,7 +116,7 @@ impl PreparedBlock {
         Self::with(block, snapshot, verify)
     }
 
-    /// [`PreparedBlock::new`] of each block, with one check for all signatures of transfers: each of a thousand costs far less than
+    /// [`PreparedBlock::new`] of each block, with one check for all signatures of transfers: each of a thousand costs less than
     /// each of a dozen. If one is false, that check was in vain.
     #[must_use]
     pub fn together(blocks: &[&Block], snapshot: &Snapshot) -> Vec<Self> {

@@ -45,7 +45,7 @@ const PENDING_RESETS_MAX: usize = 32;
 const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 /// HTTP/2 window of one connection.
 const CONNECTION_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
-/// Longest frame that a client may send: a batch in the usual frames of 16 KiB takes a call to the system for each.
+/// Longest frame that a client may send: batches are far longer than the usual 16 KiB.
 const FRAME_BYTES_MAX: u32 = 64 * 1024;
 
 /// Times of the public services.

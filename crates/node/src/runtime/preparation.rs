@@ -13,9 +13,9 @@ use quorate_types::{Block, BlockRef, Round, ValidatorIndex};
 
 use super::budget::{ByteBudget, Held};
 
-/// Transactions that are enough for a batch: more of them hardly cost less each, and would keep execution waiting for longer.
+/// Transactions that are enough for a batch: more of them would keep execution waiting for longer.
 const BATCH: u32 = 1_024;
-/// Most bytes of a transaction in a block that gathers. Payments have fewer; a certificate, which takes a hundred times as long to
+/// Most bytes of a transaction in a block that gathers. Payments have fewer; a certificate, which takes a pairing to
 /// check and gains nothing by waiting, has more.
 const PLAIN_BYTES_MAX: usize = 400;
 /// Bytes of blocks that are here, over all authors: each has an equal part, and at least the largest block's. Decoded they take up
