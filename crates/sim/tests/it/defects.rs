@@ -1,5 +1,5 @@
 //! Deliberate defects, one at a time, each of which seeds must notice: `docs/invariants.md` lists them by name.
-//! `cargo test --release -p quorate-sim --test it defects -- --nocapture` prints which seed noticed what.
+//! `cargo test -p quorate-sim --test it defects -- --nocapture` prints which seed noticed what.
 
 use quorate_sim::{
     Behaviour, Cause, DriverFault, Leading, Mutation, Scenario, Schedule, SimOptions, Violation,
@@ -7,7 +7,7 @@ use quorate_sim::{
 };
 
 /// Seeds within which a defect must be noticed.
-const SEEDS: u64 = 500;
+const SEEDS: u64 = 50;
 
 /// A world with a liar among four, where nobody holds messages back: votes split by chance find most.
 fn liar(leading: Leading) -> SimOptions {
@@ -19,6 +19,17 @@ fn liar(leading: Leading) -> SimOptions {
     }
 }
 
+/// A world in which one member after the other is not heard for a while, and nothing else goes wrong: blocks come late to some, and
+/// anchors must decide about them.
+fn silences(leading: Leading, liars: &[Behaviour]) -> SimOptions {
+    SimOptions {
+        leading: Some(leading),
+        schedule: Some(Schedule::RotatingSilence),
+        behaviours: Some(liars.to_vec()),
+        ..scenario(Scenario::Calm)
+    }
+}
+
 fn scenario(scenario: Scenario) -> SimOptions {
     SimOptions {
         scenario,
@@ -26,14 +37,22 @@ fn scenario(scenario: Scenario) -> SimOptions {
     }
 }
 
-/// What the first seed that fails says.
+/// What the first seed that fails says. Without the defect it must pass.
 fn caught(options: &SimOptions) -> Cause {
     let defect = (options.mutation, options.driver_fault);
     let failed = options.seeds.clone().find_map(|seed| {
         let failure = run_seed(options, seed).err()?;
         Some((seed, failure.cause))
     });
-    let (seed, cause) = failed.unwrap_or_else(|| panic!("{defect:?} passes {SEEDS} seeds"));
+    let (seed, cause) = failed.unwrap_or_else(|| panic!("{defect:?} passes {:?}", options.seeds));
+    let sound = SimOptions {
+        mutation: None,
+        driver_fault: None,
+        ..options.clone()
+    };
+    if let Err(failure) = run_seed(&sound, seed) {
+        panic!("{defect:?} is not why it fails: {failure}");
+    }
     println!("{defect:?}: seed {seed}: {}: {cause}", cause.name());
     cause
 }
@@ -85,15 +104,9 @@ fn a_vote_between_two_twins_forks() {
 
 #[test]
 fn an_anchor_one_round_too_early_forks() {
-    for (leading, first) in [(Leading::Drawn, 170), (Leading::All, 0)] {
-        let cause = with_mutation(
-            Mutation::AnchorTooEarly,
-            // One seed in a hundred or so finds it; these begin shortly before one.
-            SimOptions {
-                seeds: first..first + SEEDS,
-                ..liar(leading)
-            },
-        );
+    for leading in [Leading::Drawn, Leading::All] {
+        let world = silences(leading, &[Behaviour::Withholding]);
+        let cause = with_mutation(Mutation::AnchorTooEarly, world);
         assert!(is_fork(&cause), "{leading:?}: {cause:?}");
     }
 }
@@ -147,13 +160,11 @@ fn a_certificate_that_nobody_verifies_is_shown() {
 
 #[test]
 fn blocks_without_a_quorum_of_parents_fork() {
-    // One seed in some hundreds finds it; these begin shortly before one.
-    let options = SimOptions {
-        seeds: 230..230 + SEEDS,
-        ..liar(Leading::All)
-    };
-    let cause = with_fault(DriverFault::ParentsUnchecked, options);
-    assert!(is_fork(&cause), "{cause:?}");
+    let all_lead = silences(Leading::All, &[Behaviour::Splitting]);
+    for world in [liar(Leading::Drawn), all_lead] {
+        let cause = with_fault(DriverFault::ParentsUnchecked, world);
+        assert!(is_fork(&cause), "{cause:?}");
+    }
 }
 
 #[test]
@@ -267,14 +278,8 @@ fn missing_greetings_are_caught_as_a_stall() {
 
 #[test]
 fn payload_that_is_not_proposed_again_is_caught_as_owed() {
-    // With nobody who lies or holds messages back, blocks are late by chance, and only then never output. One seed in some
-    // hundreds finds it; these begin shortly before one.
-    let options = SimOptions {
-        behaviours: Some(Vec::new()),
-        schedule: Some(Schedule::Free),
-        ..SimOptions::new(4, 425..425 + SEEDS)
-    };
-    let cause = with_fault(DriverFault::DropReclaimed, options);
+    // Only blocks that are very late are never output.
+    let cause = with_fault(DriverFault::DropReclaimed, silences(Leading::All, &[]));
     assert!(
         matches!(&cause, Cause::Liveness(stall) if stall.owed > 0),
         "{cause:?}"
@@ -292,9 +297,10 @@ fn payload_that_is_given_back_twice_is_ordered_twice() {
 
 #[test]
 fn what_waits_when_a_validator_is_stopped_is_owed() {
+    // Few worlds stop a validator just while something waits.
     let options = SimOptions {
         behaviours: Some(Vec::new()),
-        ..SimOptions::new(4, 0..SEEDS)
+        ..SimOptions::new(4, 0..10 * SEEDS)
     };
     let cause = with_fault(DriverFault::ForgetWaiting, options);
     assert!(
