@@ -59,7 +59,8 @@ macro_rules! point {
             /// # Errors
             /// [`PointError`].
             pub fn from_bytes(bytes: &[u8]) -> Result<Self, PointError> {
-                Self::from_bytes_with_root(bytes, &[])
+                let point = Self::on_curve_from_bytes(bytes)?;
+                point.in_subgroup().then_some(point).ok_or(PointError::NotInSubgroup)
             }
 
             /// As [`Self::from_bytes`] without the check of the subgroup, which the caller must make up for.
@@ -90,12 +91,6 @@ macro_rules! point {
                 };
                 let point = root.try_into().ok().and_then(known);
                 point.map_or_else(|| Self::on_curve_from_bytes(bytes), Ok)
-            }
-
-            /// As [`Self::from_bytes`], in the same way.
-            pub(crate) fn from_bytes_with_root(bytes: &[u8], root: &[u8]) -> Result<Self, PointError> {
-                let point = Self::on_curve_with_root(bytes, root)?;
-                point.in_subgroup().then_some(point).ok_or(PointError::NotInSubgroup)
             }
 
             /// The y coordinate.

@@ -1,19 +1,16 @@
-//! Whether points of G1 are in the subgroup of prime order, all of them at once, for less than asking each.
+//! Whether points of G1, or of G2, are in the subgroup of prime order, all of them at once, for less than asking each.
 //!
 //! A point of the curve is one of the subgroup plus one whose order divides the cofactor; call that t. Add up all points, each times
-//! 1, 0 or -1 by chance. If a point has a t that is not the identity, its three possible terms differ outside the subgroup, for the
+//! 1, 0 or -1 by chance. If a point has a t that is not the identity, its three possible terms differ outside the subgroup, for either
 //! cofactor is odd: whatever the other points add up to, at most one of the three cancels it. So a sum is in the subgroup with
-//! probability 1/3 at most, and 84 such sums all are with less than 2^-133. (Larger factors would gain nothing: the
+//! probability 1/3 at most, and 84 such sums all are with less than 2^-133. (Larger factors would gain nothing in G1, whose
 //! cofactor is a multiple of 3.)
 //!
 //! Some sums are made at a time. What chance gives a point for five of them, say, is one of 243 words, and a word and its opposite
 //! share a pile: a point is added once, to the pile of its word, and sums are made of piles.
 
-use blst::blst_p1_affine;
-
 use super::batch::{Affine, sums_of_piles};
-use super::ffi::sums;
-use super::points::G1;
+use super::points::{G1, G2};
 
 /// Bytes that a word is made of.
 const WORD_BYTES: usize = 2;
@@ -52,12 +49,27 @@ impl Cut {
 }
 
 /// The test of some points, in parts that do not depend on each other.
-pub(crate) struct SubgroupTest<'a> {
-    points: &'a [G1],
+pub(crate) struct SubgroupTest<'a, P> {
+    points: &'a [P],
     chance: &'a [u8],
 }
 
-impl<'a> SubgroupTest<'a> {
+macro_rules! part_holds {
+    ($point:ident) => {
+        impl SubgroupTest<'_, $point> {
+            /// Whether the sums of one part are in the subgroup, in variable time.
+            pub(crate) fn part_holds(&self, index: usize) -> bool {
+                let sums = self.sums(index, $point::affine).into_iter();
+                sums.map($point::from_affine).all(|sum| sum.in_subgroup())
+            }
+        }
+    };
+}
+
+part_holds!(G1);
+part_holds!(G2);
+
+impl<'a, P> SubgroupTest<'a, P> {
     /// Bytes of chance that the test of so many points takes.
     pub(crate) const fn chance_bytes(points: usize) -> usize {
         points * Cut::of(points).parts * WORD_BYTES
@@ -67,7 +79,7 @@ impl<'a> SubgroupTest<'a> {
     ///
     /// # Panics
     /// If there are not [`Self::chance_bytes`] of them.
-    pub(crate) fn new(points: &'a [G1], chance: &'a [u8]) -> Self {
+    pub(crate) fn new(points: &'a [P], chance: &'a [u8]) -> Self {
         assert_eq!(
             chance.len(),
             Self::chance_bytes(points.len()),
@@ -81,15 +93,8 @@ impl<'a> SubgroupTest<'a> {
         Cut::of(self.points.len()).parts
     }
 
-    /// Whether the sums of one part are in the subgroup, in variable time.
-    pub(crate) fn part_holds(&self, index: usize) -> bool {
-        let sums = self.sums(index);
-        sums.iter()
-            .all(|sum| sums::in_g1(&sums::g1::from_affine(sum)))
-    }
-
     /// For each digit the sum of all points, each times that digit of its word.
-    fn sums(&self, part: usize) -> Vec<blst_p1_affine> {
+    fn sums<A: Affine>(&self, part: usize, affine: impl Fn(&P) -> &A) -> Vec<A> {
         let cut = Cut::of(self.points.len());
         let middle = cut.words() / 2;
         let bytes = self.points.len() * WORD_BYTES;
@@ -98,7 +103,7 @@ impl<'a> SubgroupTest<'a> {
             let chance = u32::from(u16::from_le_bytes([bytes[0], bytes[1]]));
             let word = (chance * cut.words()) >> u16::BITS;
             let above = word.abs_diff(middle).checked_sub(1)?;
-            Some((above as usize, point.affine().negated(word < middle)))
+            Some((above as usize, affine(point).negated(word < middle)))
         });
         let piles = sums_of_piles(middle as usize, piles);
         let terms = (middle + 1..).zip(&piles).flat_map(|(word, pile)| {
@@ -117,7 +122,7 @@ mod tests {
 
     use super::*;
     use crate::bls::points::G1_COFACTOR_EXPONENT as EXPONENT;
-    use crate::bls::{Scalar, hash_to_g1};
+    use crate::bls::{Scalar, hash_to_g1, hash_to_g2};
 
     /// The group's order, big-endian (draft-irtf-cfrg-pairing-friendly-curves-11, section 4.2.1).
     const ORDER: &str = "73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001";
@@ -158,7 +163,7 @@ mod tests {
     }
 
     fn chance(points: usize, seed: u64) -> Vec<u8> {
-        let mut chance = vec![0; SubgroupTest::chance_bytes(points)];
+        let mut chance = vec![0; SubgroupTest::<G1>::chance_bytes(points)];
         Blake3::new(DomainTag::PvssWeights)
             .chain(seed.to_le_bytes())
             .finish_into(&mut chance);
@@ -231,12 +236,35 @@ mod tests {
     }
 
     #[test]
+    fn a_point_outside_is_found_in_g2() {
+        let holding = |points: &[G2]| {
+            let chance = chance(points.len(), 4);
+            let test = SubgroupTest::new(points, &chance);
+            let parts = 0..test.parts();
+            parts.filter(|part| test.part_holds(*part)).count()
+        };
+        // With few points some sums are the identity.
+        for count in [1, 2, 50u64] {
+            let members = (0..count).map(|number| hash_to_g2(&number.to_le_bytes(), b"test"));
+            let mut points: Vec<G2> = members.collect();
+            assert_eq!(holding(&points), FEW.parts);
+            let outside = (0u8..).find_map(|number| {
+                let mut bytes = [0; G2::BYTES];
+                (bytes[0], bytes[G2::BYTES - 1]) = (0x80, number);
+                G2::on_curve_from_bytes(&bytes).ok()
+            });
+            points[0] = outside.expect("half of all numbers are an x");
+            assert!(holding(&points) < 3, "{count}");
+        }
+    }
+
+    #[test]
     fn sums_are_those_of_the_words() {
         let points = members(60);
         let chance = chance(points.len(), 5);
         let test = SubgroupTest::new(&points, &chance);
         for part in [0, FEW.parts - 1] {
-            let sums = test.sums(part);
+            let sums = test.sums(part, G1::affine);
             for (digit, fast) in (0..FEW.digits).zip(sums) {
                 let slow =
                     points

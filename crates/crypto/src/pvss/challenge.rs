@@ -140,7 +140,7 @@ impl Batch {
             .collect()
     }
 
-    /// So many bytes of chance for the test whether the points of G1 are in the subgroup.
+    /// So many bytes of chance for the test whether the points are in their subgroups.
     pub(super) fn subgroup_test(&self, length: usize) -> Vec<u8> {
         let mut chance = vec![0; length];
         self.start(SUBGROUP_TEST).finish_into(&mut chance);

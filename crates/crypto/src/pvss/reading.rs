@@ -29,8 +29,9 @@ pub(super) struct Reading<'a> {
     context: &'a [u8; 32],
     view: View<'a>,
     pub(super) equations: Equations<'a>,
-    pub(super) g2: Vec<G2>,
     /// On the curve; whether they are in the subgroup remains to be asked.
+    pub(super) g2: Vec<G2>,
+    /// The same.
     pub(super) g1: Vec<G1>,
 }
 
@@ -62,8 +63,7 @@ impl<'a> Reading<'a> {
         check_secrets(&view, expected)?;
         let responses = Responses::parse(&view)?;
         let roots = Roots::new(parameters, roots);
-        let points = parse(&view, &roots, G1::on_curve_with_root, parallel);
-        let (g2, g1) = match points {
+        let (g2, g1) = match parse(&view, &roots, ON_CURVE, parallel) {
             Ok(points) => points,
             // The first fault of all may be a point outside the subgroup.
             Err(error) => return Err(first_bad_point(&view, parallel).unwrap_or(error)),
@@ -104,7 +104,7 @@ impl<'a> Reading<'a> {
 
 fn first_bad_point(view: &View<'_>, parallel: &dyn Parallel) -> Option<DealingError> {
     let unknown = Roots::new(view.parameters, &[]);
-    parse(view, &unknown, |bytes, _| G1::from_bytes(bytes), parallel).err()
+    parse(view, &unknown, IN_SUBGROUP, parallel).err()
 }
 
 impl Responses {
@@ -167,7 +167,7 @@ fn parse_scalars(view: &View<'_>, part: Part) -> Result<Vec<Scalar>, DealingErro
 pub fn roots(parameters: &Parameters, bytes: &[u8], parallel: &dyn Parallel) -> Option<Vec<u8>> {
     let view = View::new(parameters, bytes)?;
     let unknown = Roots::new(parameters, &[]);
-    let (g2, g1) = parse(&view, &unknown, G1::on_curve_with_root, parallel).ok()?;
+    let (g2, g1) = parse(&view, &unknown, ON_CURVE, parallel).ok()?;
     let mut roots = Vec::with_capacity(Roots::length(parameters));
     roots.extend(g2.iter().flat_map(G2::root));
     roots.extend(g1.iter().flat_map(G1::root));
@@ -184,7 +184,7 @@ enum Points {
 fn parse(
     view: &View<'_>,
     roots: &Roots<'_>,
-    read_g1: Read<G1>,
+    (read_g2, read_g1): (Read<G2>, Read<G1>),
     parallel: &dyn Parallel,
 ) -> Result<(Vec<G2>, Vec<G1>), DealingError> {
     let slices = slices(view.parameters);
@@ -193,7 +193,7 @@ fn parse(
         let elements = view.elements(part).enumerate();
         let elements = elements.skip(range.start).take(range.len());
         if G2_PARTS.contains(&part) {
-            read(elements, part, roots, G2::from_bytes_with_root).map(Points::G2)
+            read(elements, part, roots, read_g2).map(Points::G2)
         } else {
             read(elements, part, roots, read_g1).map(Points::G1)
         }
@@ -210,6 +210,12 @@ fn parse(
 
 /// A way to read a point with what may be its root.
 type Read<P> = fn(&[u8], &[u8]) -> Result<P, PointError>;
+
+const ON_CURVE: (Read<G2>, Read<G1>) = (G2::on_curve_with_root, G1::on_curve_with_root);
+const IN_SUBGROUP: (Read<G2>, Read<G1>) = (
+    |bytes, _| G2::from_bytes(bytes),
+    |bytes, _| G1::from_bytes(bytes),
+);
 
 /// Points out of elements of a part.
 fn read<'a, P>(

@@ -13,6 +13,9 @@ use super::reading::Reading;
 use super::recipients::Recipients;
 use crate::bls::{G1, G2, PointError, Scalar, ScalarError, SubgroupTest, TiledG1, TiledG2};
 
+/// Up to so many points of G2, asking each for the subgroup takes less than making 85 sums and asking these.
+const ASKED_EACH_MAX: usize = 256;
+
 /// A valid dealing: committed shares on polynomials of the right degree, encrypted to their members in chunks that
 /// can be found.
 ///
@@ -212,7 +215,7 @@ impl Dealing {
 /// What is wrong with some dealings.
 #[derive(Clone, Copy)]
 enum Fault {
-    /// A point of G1 is outside the subgroup.
+    /// A point is outside its subgroup.
     Subgroup,
     /// An equation does not hold.
     Proof,
@@ -241,10 +244,24 @@ fn find_fault(
 }
 
 fn in_subgroup(readings: &[&Reading<'_>], seed: &Batch, parallel: &dyn Parallel) -> bool {
-    let points: Vec<G1> = readings.iter().flat_map(|of| &of.g1).copied().collect();
-    let chance = seed.subgroup_test(SubgroupTest::chance_bytes(points.len()));
-    let test = SubgroupTest::new(&points, &chance);
-    let parts = map(parallel, test.parts(), |part| test.part_holds(part));
+    let g1: Vec<G1> = readings.iter().flat_map(|of| &of.g1).copied().collect();
+    let g2: Vec<G2> = readings.iter().flat_map(|of| &of.g2).copied().collect();
+    let for_g1 = SubgroupTest::<G1>::chance_bytes(g1.len());
+    let chance = seed.subgroup_test(for_g1 + SubgroupTest::<G2>::chance_bytes(g2.len()));
+    let (for_g1, for_g2) = chance.split_at(for_g1);
+    let (in_g1, in_g2) = (
+        SubgroupTest::new(&g1, for_g1),
+        SubgroupTest::new(&g2, for_g2),
+    );
+    let are_few = g2.len() <= ASKED_EACH_MAX;
+    let g2_parts = if are_few { g2.len() } else { in_g2.parts() };
+    let parts = map(parallel, in_g1.parts() + g2_parts, |job| {
+        match job.checked_sub(in_g1.parts()) {
+            None => in_g1.part_holds(job),
+            Some(job) if are_few => g2[job].in_subgroup(),
+            Some(job) => in_g2.part_holds(job),
+        }
+    });
     parts.into_iter().all(|holds| holds)
 }
 

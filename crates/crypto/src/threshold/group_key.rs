@@ -198,7 +198,7 @@ fn parse_together(items: &[(&HashedMessage, Signature)]) -> Option<Vec<G1>> {
     let transcript = signatures.fold(transcript, |transcript, signature| {
         transcript.fixed(signature)
     });
-    let chance = transcript.chance(SubgroupTest::chance_bytes(points.len()));
+    let chance = transcript.chance(SubgroupTest::<G1>::chance_bytes(points.len()));
     let test = SubgroupTest::new(&points, &chance);
     let holds = (0..test.parts()).all(|part| test.part_holds(part));
     holds.then_some(points)
