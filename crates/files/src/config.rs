@@ -533,6 +533,18 @@ impl Default for Limits {
     }
 }
 
+impl PacingConfig {
+    /// What new configurations have: a chain with nothing to do rests for five seconds. It is not the default, since whoever
+    /// watches a validator with an older file may count on heights that never pause.
+    #[must_use]
+    pub fn resting() -> Self {
+        Self {
+            rest_interval_ms: 5_000,
+            ..Self::default()
+        }
+    }
+}
+
 impl Default for PacingConfig {
     /// The engine's own defaults, in milliseconds.
     fn default() -> Self {

@@ -12,7 +12,7 @@ use quorate_console::genesis::{agreed, require_agreed};
 use quorate_console::{output, shell};
 use quorate_dkg::{Enrolment, Purpose};
 use quorate_files::address::own_address;
-use quorate_files::config::{Config, KEYS, Listen, Peer, ShardEndpoints, values_of};
+use quorate_files::config::{Config, KEYS, Listen, PacingConfig, Peer, ShardEndpoints, values_of};
 use quorate_files::genesis_file;
 use quorate_files::{Audience, Existing, WriteError, read_text, write_file};
 use quorate_types::Genesis;
@@ -165,6 +165,7 @@ fn configure(
                 address: member.address.clone(),
             })
             .collect(),
+        pacing: PacingConfig::resting(),
         ..Config::default()
     };
     let mut table: Table = usual.to_toml().parse()?;

@@ -76,6 +76,7 @@ fn a_configuration_is_made_of_what_a_ceremony_left() {
     assert_eq!(config.identity_keystore, desk.path("m0/identity.json"));
     assert_eq!(config.listen.public.to_string(), "0.0.0.0:80");
     assert_eq!(config.listen.peer, desk.peer(0));
+    assert_eq!(config.pacing.rest_interval_ms, 5_000);
     let addresses = config.peers.iter().map(|peer| peer.address.clone());
     let wanted = (0..4).map(|member| desk.peer(member).to_string());
     assert_eq!(addresses.collect::<Vec<_>>(), wanted.collect::<Vec<_>>());
