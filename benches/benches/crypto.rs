@@ -2,6 +2,8 @@
 
 use std::hint::black_box;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use quorate_crypto::bls::{DST, G2, hash_to_g1};
 use quorate_crypto::dealer::{Dealt, deal};
@@ -11,8 +13,6 @@ use quorate_crypto::{
     agreement_counts, parse_signature, threshold,
 };
 use quorate_types::{DomainTag, Signature, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 /// As long as what a finality share signs: a domain tag and a header hash.
 const MESSAGE: [u8; 40] = [7; 40];

@@ -11,13 +11,13 @@ use std::hint::black_box;
 use std::time::Duration;
 
 use blst::min_sig;
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use plain::{median, plain_verify, processor_time};
 use quorate_crypto::bls::{G1, Scalar};
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_crypto::{IndexedShare, ThresholdPublic, parse_signature, threshold};
 use quorate_types::ValidatorIndex;
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 /// As long as what a finality share signs: a domain tag and a header hash.
 const MESSAGE: [u8; 40] = [7; 40];

@@ -3,13 +3,13 @@
 use std::hint::black_box;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use criterion::{BatchSize, BenchmarkId, Criterion, criterion_group, criterion_main};
 use quorate_crypto::pvss::{
     ChunkTable, Dealing, EncryptionSecret, Parallel, Parameters, Recipients, Sequential, deal,
 };
 use quorate_types::{EncryptionKey, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 const CONTEXT: [u8; 32] = [7; 32];
 /// Neither lane shares a secret that exists already.

@@ -9,12 +9,12 @@ use std::hint::black_box;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret, Sequential};
 use quorate_dkg::{DealingName, Recipient, Sum, Terms};
 use quorate_types::{Blake3, CeremonyId, DealingHash, DomainTag, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use plain::processor_time;
 

@@ -1,5 +1,7 @@
 //! A beacon, and a committee that certifies for each of the shards.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::ThresholdPublic;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_types::{
@@ -7,8 +9,6 @@ use quorate_types::{
     EpochRecordHash, Hash32, Header, HeaderHash, Height, Round, ShardId, ShardKey, Signature,
     ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 const QUORUM: u16 = 3;
 pub(crate) const NETWORK: ChainId = ChainId([7; 32]);

@@ -5,13 +5,13 @@ use std::hint::black_box;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_margin::{
     AddOn, Change, Escrow, Lane, LaneId, Portfolio, Row as TableRow, ScenarioTable, robust,
     surplus, verdict,
 };
 use quorate_types::{FeedId, InstrumentId};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use super::{Row, time};
 

@@ -2,11 +2,11 @@
 
 use std::hint::black_box;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::identity::{KnownKeys, verify};
 use quorate_types::{DomainTag, IdentityKey, IdentitySignature};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use super::{Row, time};
 

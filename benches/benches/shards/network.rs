@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use nix::time::{ClockId, clock_gettime};
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_crypto::{IdentitySecret, ThresholdPublic};
@@ -13,8 +15,6 @@ use quorate_types::{
     KeySignature, Member, Network, Outcome, Round, RuleParameters, RulesNumber, ShardId, Signature,
     SignedTransaction, ThresholdKey, Transaction, ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 const ASSET: AssetId = AssetId(0);
 const QUORUM: u16 = 3;

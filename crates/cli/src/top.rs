@@ -1,5 +1,7 @@
 //! `quorate top`: a network, live, in a terminal.
 
+mod line;
+mod screen;
 mod seen;
 mod view;
 
@@ -9,15 +11,15 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
+use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use quorate_console::client::{Client, within};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse};
-use ratatui::DefaultTerminal;
-use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use serde::Deserialize;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::args::TopArgs;
+use screen::Screen;
 use seen::Network;
 
 /// How often each validator is asked.
@@ -74,11 +76,8 @@ pub(crate) async fn run(args: TopArgs, json: bool) -> Result<(), Failure> {
     });
     let network = Network::new(members.into_iter().map(|member| member.name));
     let drawn = tokio::task::spawn_blocking(move || {
-        // From here on a panic, too, gives the terminal back as it was.
-        let terminal = ratatui::try_init().context("cannot take the terminal")?;
-        let done = draw(terminal, network, &told);
-        ratatui::restore();
-        done
+        let screen = Screen::take().context("cannot take the terminal")?;
+        draw(&screen, network, &told)
     });
     drawn.await.context("the view broke off")??;
     Ok(())
@@ -137,11 +136,7 @@ async fn status(client: &mut Option<Client>, admin: &str) -> Result<GetStatusRes
 }
 
 /// Draws until somebody has seen enough.
-fn draw(
-    mut terminal: DefaultTerminal,
-    mut network: Network,
-    told: &Receiver<News>,
-) -> anyhow::Result<()> {
+fn draw(screen: &Screen, mut network: Network, told: &Receiver<News>) -> anyhow::Result<()> {
     let mut stale = true;
     loop {
         for news in told.try_iter() {
@@ -154,8 +149,8 @@ fn draw(
             stale = true;
         }
         if std::mem::take(&mut stale) {
-            terminal
-                .draw(|frame| view::draw(frame, &network, Instant::now()))
+            screen
+                .show(|columns, rows| view::draw(&network, Instant::now(), columns, rows))
                 .context("cannot draw")?;
         }
         if event::poll(LOOK).context("cannot read keys")? {

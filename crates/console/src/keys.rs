@@ -1,4 +1,4 @@
-//! Key stores, opened with the reason when they do not open; and the threads for what takes long.
+//! Key stores, opened with the reason when they do not open.
 
 use std::path::Path;
 
@@ -6,16 +6,8 @@ use anyhow::{Context, anyhow, ensure};
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_files::keystore::{Keystore, Passphrase, PublicKey, ScryptCost};
-use quorate_node::ceremony::RayonParallel;
+use quorate_node::random;
 use quorate_types::{EncryptionKey, ThresholdKey};
-
-use crate::failure::{Failure, Kind, OrFail};
-use crate::random;
-
-/// All processors.
-pub fn threads() -> Result<RayonParallel, Failure> {
-    RayonParallel::new().or_fail(Kind::Other)
-}
 
 /// An identity.
 pub fn identity(path: &Path, passphrase: &Passphrase) -> anyhow::Result<IdentitySecret> {

@@ -28,7 +28,6 @@ pub mod notes;
 pub mod output;
 pub mod parse;
 pub mod pin;
-pub mod random;
 pub mod register;
 pub mod shards;
 pub mod shell;

@@ -11,7 +11,7 @@ use serde::Serialize;
 use crate::beacon::{BeaconState, submit};
 use crate::client::Client;
 use crate::failure::{Failure, Kind, OrFail};
-use crate::random;
+use quorate_node::random;
 
 /// What became of the register.
 #[derive(Serialize)]

@@ -10,9 +10,9 @@ mod batch;
 mod known;
 mod multiples;
 
+use chacha20::ChaCha12Rng;
 use ed25519_zebra::{Signature as ZebraSignature, SigningKey, VerificationKey};
 use quorate_types::{DomainTag, IdentityKey, IdentitySignature};
-use rand_chacha::ChaCha12Rng;
 use rand_core::{CryptoRng, SeedableRng};
 use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 

@@ -20,7 +20,7 @@
 //! # #[cfg(feature = "dealer")] {
 //! use quorate_crypto::{ThresholdPublic, dealer::deal};
 //! use quorate_types::{DomainTag, ValidatorIndex};
-//! use rand_chacha::{ChaCha20Rng, rand_core::SeedableRng};
+//! use chacha20::{ChaCha20Rng, rand_core::SeedableRng};
 //!
 //! // Real committees get their keys from a ceremony and their randomness from the system.
 //! let dealt = deal(4, 3, &mut ChaCha20Rng::seed_from_u64(1));

@@ -20,7 +20,7 @@
 //! # use std::{collections::VecDeque, sync::Arc};
 //! # use quorate_crypto::{IdentitySecret, pvss::{ChunkTable, EncryptionSecret, Sequential}};
 //! # use quorate_types::ValidatorIndex;
-//! # use rand_chacha::{ChaCha20Rng, rand_core::SeedableRng};
+//! # use chacha20::{ChaCha20Rng, rand_core::SeedableRng};
 //! use quorate_dkg::{
 //!     Ceremony, Definition, Effect, Engine, Enrolment, Input, KeyHolder, Purpose, Record, Role,
 //! };

@@ -1,9 +1,9 @@
 //! Signatures of transactions by their accounts' owners.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::identity::{KnownKeys, verify};
 use quorate_types::{Blake3, Body, DomainTag, IdentityKey, IdentitySignature, SignedTransaction};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::state::Snapshot;
 

@@ -34,11 +34,12 @@ pub use admin::AdminApi;
 pub use beacon::BeaconApi;
 pub use consensus::{ConsensusApi, FETCH_BLOCKS_MAX, PEER_VERSION};
 pub use crossing::CrossShardApi;
+pub use drain::Drain;
 pub use health::Health;
 pub use http::{ProofSource, proof_routes};
 pub use ledger::LedgerApi;
 pub use randomness::{RandomSource, RandomView};
-pub use serve::{ApiOptions, serve_admin, serve_http, serve_public};
+pub use serve::{ApiOptions, serve_admin, serve_ceremony_admin, serve_http, serve_public};
 pub use settlement::{MarketView, SettlementApi};
 pub use source::{
     Accepted, AccountView, CertifiedState, ConnectionState, Facts, FinalityItem, Head, LedgerView,
@@ -49,5 +50,4 @@ pub use stream::Subscription;
 pub use submit::{BATCH_TRANSACTIONS_MAX, SubmitApi};
 pub use sync::{RANDOM_ROUNDS_MAX, SyncApi, SyncSource};
 
-pub(crate) use drain::{Drain, until_drained};
-pub(crate) use serve::serve_ceremony_admin;
+pub(crate) use drain::until_drained;

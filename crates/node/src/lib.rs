@@ -1,22 +1,21 @@
-//! One validator as a process: its threads, its sockets and its disk. And one member
-//! of a key ceremony as a process, with the same.
+//! One validator as a process: its threads, its sockets and its disk.
 #![forbid(unsafe_code)]
 // They panic where they cannot write.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod api;
 pub mod carrier;
-pub mod ceremony;
 pub mod conviction;
 pub mod journey;
 mod kept;
 pub mod metrics;
 pub mod net;
 pub mod open_files;
+pub mod random;
 mod runtime;
 pub mod share;
 pub mod started;
-mod tasks;
+pub mod tasks;
 pub mod time;
 
 pub use runtime::database;

@@ -15,7 +15,9 @@ mod clients;
 mod connector;
 mod dial;
 mod error;
-#[cfg(test)]
+#[cfg(any(test, feature = "test-utils"))]
+mod free_address;
+#[cfg(any(test, feature = "test-utils"))]
 mod in_process;
 mod incoming;
 mod listener;
@@ -32,7 +34,11 @@ pub use channel::{PEER_MESSAGE_BYTES_MAX, peer_channel, peer_channel_by, peer_cl
 pub use connector::Connector;
 pub use dial::{Names, system_names};
 pub use error::{ServeError, TlsError};
-pub use incoming::{CONNECTIONS_PER_PEER_MAX, PeerIdentity, serve_peers};
+#[cfg(any(test, feature = "test-utils"))]
+pub use free_address::free_address;
+#[cfg(any(test, feature = "test-utils"))]
+pub use in_process::Calls;
+pub use incoming::{CONNECTIONS_PER_PEER_MAX, PeerIdentity, serve_members, serve_peers};
 pub use listener::ClientListener;
 pub use tls::PeerTls;
 pub use verifier::WrongServer;
@@ -40,9 +46,6 @@ pub use visit::{AddressFault, identity_at};
 
 pub(crate) use allowance::Allowance;
 pub(crate) use clients::{Clients, attended};
-#[cfg(test)]
-pub(crate) use in_process::Calls;
-pub(crate) use incoming::serve_members;
 pub(crate) use server::serve_connections;
 
 use std::time::Duration;

@@ -8,12 +8,12 @@ use tokio::task::{JoinError, JoinHandle};
 type Anything = Box<dyn Any + Send>;
 
 /// Starts a task.
-pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
+pub fn spawn(task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
     tokio::spawn(Box::pin(task) as BoxFuture<'static, ()>)
 }
 
 /// Starts work on a thread that may block. It is done whether or not anybody waits for what it gives.
-pub(crate) fn blocking<T: Send + 'static>(
+pub fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> impl Future<Output = Result<T, JoinError>> {
     let done = start(Box::new(|| Box::new(work())));

@@ -1,6 +1,6 @@
 //! The one source of chance in a world.
 
-use rand_chacha::ChaCha20Rng;
+use chacha20::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
 
 /// Seeded chance: same seed and purpose, same rolls.

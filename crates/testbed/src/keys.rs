@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use quorate_console::ceremony::directory::Directory;
-use quorate_console::random;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_dkg::{Ceremony, Definition, Enrolment, Purpose};
 use quorate_files::ceremony_file;
 use quorate_files::config::Listen;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_node::random;
 use quorate_types::IdentityKey;
 
 /// Where a seat's share ends, relative to its directory.

@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use quorate_console::failure::Failure;
-use quorate_console::random;
 use quorate_crypto::IdentitySecret;
 use quorate_dkg::VerifiedTranscript;
-use quorate_files::config::{Config, Listen, Log, Peer, Pruning, ShardEndpoints};
+use quorate_files::config::{Config, Listen, Log, PacingConfig, Peer, Pruning, ShardEndpoints};
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_files::{Audience, Existing, write_file};
+use quorate_load::{Payer, Transfers};
+use quorate_node::random;
 use quorate_node::time::unix_millis;
 use quorate_settlement::synthetic;
 use quorate_types::{
@@ -24,7 +25,6 @@ use quorate_types::{
 
 use crate::ceremony::{self, KeyFacts};
 use crate::keys::{self, SHARE, Seat};
-use crate::load::transfers::{Payer, Transfers};
 use crate::ports::free_ports;
 
 /// The devnet's one asset; fees are paid in it.
@@ -297,6 +297,24 @@ impl Network {
         std::fs::remove_file(&path)
             .with_context(|| format!("cannot replace {}", path.display()))?;
         Ok(genesis_file::write_new(&self.genesis, &path)?)
+    }
+
+    /// Has the validators rest while they have nothing to do, as those of `quorate config new` do.
+    pub(crate) fn let_rest(&self) -> anyhow::Result<()> {
+        for ValidatorFiles { config: path, .. } in &self.validators {
+            let config = Config {
+                pacing: PacingConfig::resting(),
+                ..Config::read(path)?
+            };
+            let text = config.to_short_toml();
+            write_file(
+                path,
+                text.as_bytes(),
+                Audience::Everybody,
+                Existing::Replace,
+            )?;
+        }
+        Ok(())
     }
 
     /// The same network in another directory, which is empty. Nothing of this one may have run.

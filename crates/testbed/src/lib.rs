@@ -18,7 +18,6 @@ mod check;
 pub mod devnet;
 mod keys;
 mod layout;
-mod load;
 mod ports;
 mod process;
 mod program;

@@ -128,11 +128,11 @@ fn reclaim(block: &VerifiedBlock, carried: &BTreeSet<Bytes>) -> Effect {
 
 #[cfg(test)]
 mod tests {
+    use chacha20::ChaCha20Rng;
     use quorate_crypto::IdentitySecret;
     use quorate_crypto::dealer::deal;
     use quorate_types::{BlockId, BlockRef, ChainId, Committee, Epoch, Member, ShardId};
     use rand::SeedableRng;
-    use rand_chacha::ChaCha20Rng;
 
     use super::*;
     use crate::{BlsCryptography, Cryptography, Proposal};

@@ -15,6 +15,7 @@ mod shares;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use chacha20::ChaCha20Rng;
 use quorate_consensus::{Checkpoint, Options, VerifiedBlock};
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::dealer::deal;
@@ -29,7 +30,6 @@ use quorate_validator::{
     Logged, Record, Resume, Validator,
 };
 use rand::SeedableRng;
-use rand_chacha::ChaCha20Rng;
 
 const N: u16 = 4;
 

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
+use chacha20::ChaCha20Rng;
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret, Sequential};
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_dkg::{
@@ -9,7 +10,6 @@ use quorate_dkg::{
     Transcript, transcript_hash,
 };
 use quorate_types::{TranscriptHash, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 
 use super::chain::{CHAIN, MEMBERS, QUORUM};

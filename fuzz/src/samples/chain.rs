@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use bytes::Bytes;
+use chacha20::ChaCha20Rng;
 use quorate_consensus::VerifiedBlock;
 use quorate_crypto::dealer::deal;
 use quorate_crypto::{IdentitySecret, ThresholdPublic};
@@ -14,7 +15,6 @@ use quorate_types::{
     Transaction, ValidatorIndex,
 };
 use quorate_validator::{BlsCryptography, Cryptography, Proposal};
-use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 
 /// n.

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use chacha20::ChaCha20Rng;
 use quorate_consensus::dag_text::Scenario;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_files::{ceremony_file, config::Config, genesis_file};
-use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 
 use crate::Target;

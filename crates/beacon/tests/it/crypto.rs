@@ -1,5 +1,7 @@
 //! One turn with real keys and signatures, from the freeze to a light client that pins the beacon's key.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_beacon::{
     Beacon, BeaconError, CryptoVerifier, Departure, Effect, Founding, Operation, Parameters, Phase,
     Registration,
@@ -9,8 +11,6 @@ use quorate_crypto::pvss::EncryptionSecret;
 use quorate_crypto::{IdentitySecret, ThresholdPublic};
 use quorate_light::TrustedBeacon;
 use quorate_types::*;
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 const NETWORK: ChainId = ChainId([0xc4; 32]);
 const SHARD: ShardId = ShardId(1);

@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
-use quorate_console::{output, random, shell};
+use quorate_console::{output, shell};
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_dkg::Enrolment;
 use quorate_files::ceremony_file;
 use quorate_files::keystore::{Keystore, KeystoreError, Passphrase};
+use quorate_node::random;
 use serde::Serialize;
 
 use super::shown::ShownMember;

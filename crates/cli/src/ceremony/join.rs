@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
+use quorate_ceremony::CeremonySecrets;
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::ceremony::fingerprint::fingerprint;
 use quorate_console::failure::{Failure, Kind, OrFail};
@@ -10,7 +11,6 @@ use quorate_console::keys;
 use quorate_console::{output, shell};
 use quorate_dkg::Ceremony;
 use quorate_files::keystore::Passphrase;
-use quorate_node::ceremony::CeremonySecrets;
 use quorate_types::ValidatorIndex;
 use serde::Serialize;
 

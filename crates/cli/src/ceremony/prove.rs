@@ -4,7 +4,8 @@ use anyhow::Context;
 use quorate_console::ceremony::remote::{Remote, check_proof};
 use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::{output, random};
+use quorate_console::output;
+use quorate_node::random;
 use serde::Serialize;
 
 use crate::args::ProveArgs;

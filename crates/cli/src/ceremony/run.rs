@@ -4,6 +4,9 @@ use std::net::{Ipv6Addr, SocketAddr};
 use std::path::Path;
 
 use anyhow::{Context, anyhow};
+use quorate_ceremony::{
+    self as node, CeremonyConfig, CeremonyError, CeremonyNode, CeremonySecrets, Ended,
+};
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::ceremony::remote::Remote;
 use quorate_console::ceremony::status::ShownStatus;
@@ -12,9 +15,6 @@ use quorate_console::genesis::require_agreed;
 use quorate_console::{keys, output, shell, tell};
 use quorate_files::address::own_address;
 use quorate_files::config::Log;
-use quorate_node::ceremony::{
-    self as node, CeremonyConfig, CeremonyError, CeremonyNode, CeremonySecrets, Ended,
-};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 use tokio::time::{Duration, Instant, MissedTickBehavior, interval_at};

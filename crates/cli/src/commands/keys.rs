@@ -4,9 +4,10 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::{output, random, shell};
+use quorate_console::{output, shell};
 use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::{KeyKind, Keystore, PublicKey};
+use quorate_node::random;
 use quorate_types::AccountId;
 use serde::Serialize;
 

@@ -3,48 +3,50 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
+use crossterm::style::{Color, Stylize};
 use quorate_console::output::grouped;
 use quorate_rpc::admin::v1::GetStatusResponse;
-use ratatui::Frame;
-use ratatui::layout::{Constraint, Layout, Rect};
-use ratatui::style::{Color, Style, Stylize};
-use ratatui::text::{Line, Span, Text};
-use ratatui::widgets::{Block, Borders, Cell, Paragraph, Row, Table};
 
+use super::line::Line;
 use super::seen::{Member, Network, Warning, is_up};
 
 /// Columns of the curve of heights.
 const CURVE: usize = 20;
+/// Columns that a member's state has at least: on a narrow terminal the right of the table is cut instead.
+const STATE_MIN: usize = 15;
+/// Rows that members leave to warnings.
+const WARNINGS_MIN: usize = 4;
 const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-const GOOD: Color = Color::Green;
-const BAD: Color = Color::Red;
-const DIM: Color = Color::DarkGray;
+const GOOD: Color = Color::DarkGreen;
+const BAD: Color = Color::DarkRed;
+const DIM: Color = Color::DarkGrey;
 
-pub(super) fn draw(frame: &mut Frame<'_>, network: &Network, now: Instant) {
-    // Members take what they need, but leave some lines to warnings.
-    let rows = u16::try_from(network.members.len()).unwrap_or(u16::MAX);
-    let [head, members, warnings, keys] = Layout::vertical([
-        Constraint::Length(1),
-        Constraint::Max(rows.saturating_add(2)),
-        Constraint::Min(4),
-        Constraint::Length(1),
-    ])
-    .areas(frame.area());
-    frame.render_widget(summary(network), head);
-    frame.render_widget(table(network), members);
-    frame.render_widget(notes(&network.warnings, now, warnings), warnings);
+/// All lines of a terminal of this size.
+pub(super) fn draw(network: &Network, now: Instant, columns: usize, rows: usize) -> Vec<Line> {
+    let mut lines = vec![summary(network)];
+    let mut table = table(network, columns);
+    // Beside the summary, the rule and the keys.
+    table.truncate(rows.saturating_sub(WARNINGS_MIN + 3));
+    lines.append(&mut table);
+    lines.push(Line::colored("─".repeat(columns), DIM));
+    lines.extend(network.warnings.iter().map(|warning| note(warning, now)));
+    if network.warnings.is_empty() {
+        lines.push(Line::colored(" no warnings since this began", DIM));
+    }
+    lines.resize_with(rows.saturating_sub(1), Line::default);
     let paused = if network.paused { "go on" } else { "pause" };
-    let line = format!(" q end   p {paused}   ↑ ↓ other rows");
-    frame.render_widget(Line::from(line).fg(DIM), keys);
+    let keys = format!(" q end   p {paused}   ↑ ↓ other rows");
+    lines.push(Line::colored(keys, DIM));
+    lines.into_iter().map(|line| line.left(columns)).collect()
 }
 
-fn summary(network: &Network) -> Line<'static> {
+fn summary(network: &Network) -> Line {
     let said = network
         .members
         .iter()
         .find_map(|member| member.status.as_ref());
     let Some(info) = said.and_then(|status| status.info.as_ref()) else {
-        return " nobody has answered yet".into();
+        return Line::plain(" nobody has answered yet");
     };
     let ready = network
         .members
@@ -53,99 +55,89 @@ fn summary(network: &Network) -> Line<'static> {
         .count();
     let all = network.members.len();
     let chain = hex::encode(info.chain_id.get(..6).unwrap_or_default());
-    Line::from(vec![
-        Span::from(format!(" {} ", info.chain_name)).bold(),
-        Span::from(format!(
-            "{chain}  shard {}  epoch {}  ",
-            info.shard(),
-            info.epoch()
-        )),
-        Span::from(format!("{ready} of {all} ready")).fg(if ready == all { GOOD } else { BAD }),
-        Span::from(format!("  height {}", grouped(network.certified()))),
-        Span::from(if network.paused { "  paused" } else { "" }).reversed(),
+    let (shard, epoch) = (info.shard(), info.epoch());
+    let color = if ready == all { GOOD } else { BAD };
+    let paused = if network.paused { "  paused" } else { "" };
+    Line::from_iter([
+        Line::styled(format!(" {} ", info.chain_name).bold()),
+        Line::plain(format!("{chain}  shard {shard}  epoch {epoch}  ")),
+        Line::colored(format!("{ready} of {all} ready"), color),
+        Line::plain(format!("  height {}", grouped(network.certified()))),
+        Line::styled(paused.to_owned().reverse()),
     ])
 }
 
-fn table(network: &Network) -> Table<'static> {
+/// A column: its heading, its width, and at which side its cells stand.
+type Column = (&'static str, usize, fn(Line, usize) -> Line);
+
+/// The headings, and the members from the first one that is shown.
+fn table(network: &Network, width: usize) -> Vec<Line> {
+    let members = || network.members.iter();
+    let committee = members().find_map(|member| member.status.as_ref());
+    let size = committee.map_or(0, |status| status.peers.len() + 1);
+    let named = members().map(|member| member.name.chars().count());
+    let mut columns: [Column; 10] = [
+        ("#", 3, Line::right),
+        (
+            "validator",
+            named.max().unwrap_or(0).clamp(9, 30),
+            Line::left,
+        ),
+        ("state", STATE_MIN, Line::left),
+        ("certified", 11, Line::right),
+        ("behind", 6, Line::right),
+        ("/s", 5, Line::right),
+        ("the last seconds", CURVE, Line::left),
+        ("tx/s", 7, Line::right),
+        ("program", 8, Line::left),
+        ("sees", size.max(4), Line::left),
+    ];
+    let taken: usize = columns.iter().map(|(_, width, _)| width + 1).sum();
+    columns[2].1 += width.saturating_sub(taken - 1);
+    let line = |cells: Vec<Line>| {
+        let cells = cells.into_iter().zip(&columns);
+        let cells = cells.flat_map(|(cell, (_, width, fit))| [fit(cell, *width), Line::plain(" ")]);
+        cells.collect()
+    };
+    let head = columns.map(|(heading, _, _)| Line::colored(heading, DIM));
     let newest = network.certified();
     // Each curve has the same scale, so that they can be compared.
-    let rates = network.members.iter().flat_map(|member| &member.heights);
+    let rates = members().flat_map(|member| &member.heights);
     let most = rates.copied().fold(1.0, f64::max);
-    let rows = network.members.iter().skip(network.above);
+    let rows = members().skip(network.above);
     let rows = rows.map(|member| row(member, newest, most));
-    let committee = network
-        .members
-        .iter()
-        .find_map(|member| member.status.as_ref());
-    let size = committee.map_or(0, |status| status.peers.len() + 1);
-    let named = network
-        .members
-        .iter()
-        .map(|member| member.name.chars().count());
-    let name = u16::try_from(named.max().unwrap_or(0).clamp(9, 30)).unwrap_or(30);
-    let widths = [
-        Constraint::Length(3),
-        Constraint::Length(name),
-        Constraint::Fill(1),
-        Constraint::Length(11),
-        Constraint::Length(6),
-        Constraint::Length(5),
-        Constraint::Length(u16::try_from(CURVE).unwrap_or(u16::MAX)),
-        Constraint::Length(7),
-        Constraint::Length(8),
-        Constraint::Length(u16::try_from(size.max(4)).unwrap_or(u16::MAX)),
-    ];
-    let head = [
-        Text::from("#").right_aligned(),
-        "validator".into(),
-        "state".into(),
-        Text::from("certified").right_aligned(),
-        Text::from("behind").right_aligned(),
-        Text::from("/s").right_aligned(),
-        "the last seconds".into(),
-        Text::from("tx/s").right_aligned(),
-        "program".into(),
-        "sees".into(),
-    ];
-    Table::new(rows, widths)
-        .header(Row::new(head).fg(DIM))
-        .block(Block::new().borders(Borders::BOTTOM).border_style(DIM))
+    [head.into()].into_iter().chain(rows).map(line).collect()
 }
 
-fn row(member: &Member, newest: u64, most: f64) -> Row<'static> {
-    let (state, color) = match (member.silent, &member.status) {
-        (true, _) => ("does not answer".into(), BAD),
-        (false, None) => ("is being asked".into(), DIM),
-        (false, Some(status)) if status.waits_for.is_empty() => ("ready".into(), GOOD),
-        (false, Some(status)) => (format!("waits for {}", status.waits_for), BAD),
+fn row(member: &Member, newest: u64, most: f64) -> Vec<Line> {
+    let state = match (member.silent, &member.status) {
+        (true, _) => Line::colored("does not answer", BAD),
+        (false, None) => Line::colored("is being asked", DIM),
+        (false, Some(status)) if status.waits_for.is_empty() => Line::colored("ready", GOOD),
+        (false, Some(status)) => Line::colored(format!("waits for {}", status.waits_for), BAD),
     };
-    let name = Cell::from(member.name.clone());
-    let state = Cell::from(state).fg(color);
+    let name = Line::plain(&member.name);
     let Some(status) = &member.status else {
-        return Row::new([Cell::from("-"), name, state]);
+        return vec![Line::plain("-"), name, state];
     };
     let certified = status.certified_height();
     let version = status.info.as_ref().map_or("", |info| &info.build_version);
-    Row::new([
-        number(status.validator().to_string()),
+    vec![
+        Line::plain(status.validator().to_string()),
         name,
         state,
-        number(grouped(certified)),
-        number(grouped(newest - certified)),
-        number(format!("{:.0}", member.heights.back().unwrap_or(&0.0))),
-        Cell::from(curve(&member.heights, most)).fg(Color::Cyan),
-        number(format!("{:.0}", member.transactions)),
-        Cell::from(version.to_owned()),
-        Cell::from(if member.silent {
+        Line::plain(grouped(certified)),
+        Line::plain(grouped(newest - certified)),
+        Line::plain(format!("{:.0}", member.heights.back().unwrap_or(&0.0))),
+        Line::colored(curve(&member.heights, most), Color::DarkCyan),
+        Line::plain(format!("{:.0}", member.transactions)),
+        Line::plain(version),
+        if member.silent {
             Line::default()
         } else {
             sees(status)
-        }),
-    ])
-}
-
-fn number(digits: String) -> Cell<'static> {
-    Cell::from(Text::from(digits).right_aligned())
+        },
+    ]
 }
 
 /// The newest rates as bars, where `most` is a whole one.
@@ -168,40 +160,26 @@ fn curve(rates: &VecDeque<f64>, most: f64) -> String {
 }
 
 /// A mark for each member of the committee: whether its blocks come in.
-fn sees(status: &GetStatusResponse) -> Line<'static> {
-    let own = status.validator();
-    let mut marks: Vec<(u32, Span<'_>)> = status
-        .peers
-        .iter()
-        .map(|peer| {
-            let mark = if is_up(peer) {
-                Span::from("●").fg(GOOD)
-            } else {
-                Span::from("○").fg(BAD)
-            };
-            (peer.validator(), mark)
-        })
-        .collect();
-    marks.push((own, Span::from("·").fg(DIM)));
+fn sees(status: &GetStatusResponse) -> Line {
+    let marks = status.peers.iter().map(|peer| {
+        let (mark, color) = if is_up(peer) {
+            ("●", GOOD)
+        } else {
+            ("○", BAD)
+        };
+        (peer.validator(), Line::colored(mark, color))
+    });
+    let mut marks: Vec<(u32, Line)> = marks.collect();
+    marks.push((status.validator(), Line::colored("·", DIM)));
     marks.sort_by_key(|(index, _)| *index);
     marks.into_iter().map(|(_, mark)| mark).collect()
 }
 
-fn notes(warnings: &VecDeque<Warning>, now: Instant, area: Rect) -> Paragraph<'static> {
-    let lines = warnings.iter().take(area.height.into()).map(|warning| {
-        let ago = now.saturating_duration_since(warning.at).as_secs();
-        let ago = format!("{:>3}:{:02} ago  ", ago / 60, ago % 60);
-        let color = if warning.good { GOOD } else { BAD };
-        Line::from(vec![
-            Span::from(ago).fg(DIM),
-            Span::from(warning.text.clone()).fg(color),
-        ])
-    });
-    let mut lines: Vec<Line<'_>> = lines.collect();
-    if lines.is_empty() {
-        lines.push(Line::from(" no warnings since this began").style(Style::new().fg(DIM)));
-    }
-    Paragraph::new(lines)
+fn note(warning: &Warning, now: Instant) -> Line {
+    let ago = now.saturating_duration_since(warning.at).as_secs();
+    let ago = format!("{:>3}:{:02} ago  ", ago / 60, ago % 60);
+    let color = if warning.good { GOOD } else { BAD };
+    Line::from_iter([Line::colored(ago, DIM), Line::colored(&warning.text, color)])
 }
 
 #[cfg(test)]

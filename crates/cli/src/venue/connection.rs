@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use futures_util::stream::FuturesOrdered;
 use futures_util::{SinkExt, StreamExt};
-use quorate_console::random;
 use quorate_crypto::identity;
+use quorate_node::random;
 use quorate_settlement::SignedOrder;
 use quorate_types::{AccountId, ChainId, DomainTag, RejectCode, ShardId};
 use quorate_venue::Refusal;

@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret, Sequential};
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_dkg::{Addition, Ceremony, HIGH, SignedDealing, Transcript, transcript_hash};
 use quorate_files::ceremony_file;
 use quorate_files::keystore::{Keystore, Passphrase};
 use quorate_types::{Encode, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::desk::Desk;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_types::{
     Blake3, BlockRef, Committee, Decode, DomainTag, Encode, Evidence, Round, RuleParameters,
     RulesNumber, Signature, Timestamp, ValidatorIndex,
 };
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use super::differential::{below, output};
 use super::model::Output;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use proptest::prelude::*;
 use quorate_types::{
     Block, BlockRef, Commit, Committee, Round, RuleParameters, RulesNumber, Timestamp,
     ValidatorIndex,
 };
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use super::model::{Model, Output};
 use crate::test_utils;

@@ -1,13 +1,13 @@
 //! What the verifier lets through, with real keys.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_types::{
     Block, BlockBuilder, BlockFormat, BlockId, BlockRef, ChainId, Committee, DomainTag, Epoch,
     Member, Round, RulesNumber, ShardId, Signature, ThresholdKey, ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::{BlockError, Verifier};
 

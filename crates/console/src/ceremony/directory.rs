@@ -5,10 +5,10 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
+use quorate_ceremony::{SHARE_FILE, TRANSCRIPT_FILE};
 use quorate_dkg::{Ceremony, Enrolment};
 use quorate_files::ceremony_file;
 use quorate_files::{Audience, Existing, read_text, write_file};
-use quorate_node::ceremony::{SHARE_FILE, TRANSCRIPT_FILE};
 use serde::{Deserialize, Serialize};
 
 use super::fingerprint::fingerprint;

@@ -5,14 +5,13 @@ use std::path::Path;
 
 use anyhow::{Context, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
+use quorate_ceremony::Threads;
 use quorate_crypto::pvss::Parallel;
 use quorate_dkg::{Transcript, VerifiedTranscript};
 use quorate_files::{Audience, Existing, write_file};
-use quorate_node::ceremony::RayonParallel;
 use quorate_types::{Decode, Encode};
 
 use crate::failure::{Failure, Kind, OrFail};
-use crate::keys;
 
 /// Largest file that is read: 128 dealings of a quarter megabyte, and room.
 pub const TRANSCRIPT_BYTES_MAX: u64 = 64 << 20;
@@ -59,10 +58,9 @@ pub fn verify(transcript: Transcript, origin: &str) -> Result<Checked, Failure> 
         ProgressBar::new(dealings)
             .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
     });
-    let threads = keys::threads()?;
     let verified = match &bar {
-        Some(bar) => transcript.verify(&Counted(&threads, bar)),
-        None => transcript.verify(&threads),
+        Some(bar) => transcript.verify(&Counted(bar)),
+        None => transcript.verify(&Threads),
     };
     if let Some(bar) = bar {
         bar.finish_and_clear();
@@ -77,13 +75,13 @@ pub fn verify(transcript: Transcript, origin: &str) -> Result<Checked, Failure> 
 }
 
 /// All threads, counting jobs: a transcript's verification has one for each dealing.
-struct Counted<'a>(&'a RayonParallel, &'a ProgressBar);
+struct Counted<'a>(&'a ProgressBar);
 
 impl Parallel for Counted<'_> {
     fn run(&self, jobs: usize, job: &(dyn Fn(usize) + Sync)) {
-        self.0.run(jobs, &|index| {
+        Threads.run(jobs, &|index| {
             job(index);
-            self.1.inc(1);
+            self.0.inc(1);
         });
     }
 }

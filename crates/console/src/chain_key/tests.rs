@@ -5,7 +5,7 @@ use quorate_types::{
 };
 
 use super::*;
-use crate::random;
+use quorate_node::random;
 
 const CHAIN: ChainId = ChainId([1; 32]);
 const SHARD: ShardId = ShardId(1);

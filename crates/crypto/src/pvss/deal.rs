@@ -47,8 +47,10 @@ pub fn deal(
     context: &[u8; 32],
     recipients: &Recipients,
     secrets: &[Option<&ShareSecret>],
-    rng: &mut impl CryptoRng,
+    mut rng: &mut dyn CryptoRng,
 ) -> Result<Vec<u8>, DealError> {
+    // Not generic, so that it is optimised here, whoever calls it.
+    let rng = &mut rng;
     check_lengths(parameters, recipients, secrets)?;
     let witness = Witness::draw(parameters, secrets, rng);
     let mut statement = Statement::new(parameters, context, recipients, &witness);

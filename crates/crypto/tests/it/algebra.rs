@@ -1,13 +1,13 @@
 //! Laws of scalars, polynomials and interpolation.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use proptest::prelude::*;
 use quorate_crypto::bls::{
     DuplicateShare, G1, G2, Polynomial, PreparedG2, Scalar, ScalarError, SecretPolynomial,
     SecretScalar, ShareIndex, lagrange_at_zero, pairing_product_is_one, pairings_equal,
 };
 use quorate_types::ValidatorIndex;
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 /// The group order, big-endian.
 const ORDER: &str = "73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001";

@@ -2,6 +2,8 @@
 
 use bls12_381::hash_to_curve::{ExpandMsgXmd, HashToCurve};
 use bls12_381::{G1Affine, G1Projective, G2Affine, G2Projective, Scalar as OtherScalar, pairing};
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use proptest::prelude::*;
 use quorate_crypto::bls::PreparedG2;
 use quorate_crypto::bls::{
@@ -9,8 +11,6 @@ use quorate_crypto::bls::{
 };
 use quorate_crypto::{ShareSecret, threshold};
 use quorate_types::Signature;
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 /// The field's modulus, big-endian.
 const MODULUS: &str = "1a0111ea397fe69a4b1ba7b6434bacd764774b84f38512bf6730d2a0f6b0f6241eabfffeb153ffffb9feffffffffaaab";

@@ -1,13 +1,13 @@
 //! Ed25519 under ZIP 215.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{CryptoRng, Rng, SeedableRng};
 use curve25519_dalek::constants::{ED25519_BASEPOINT_POINT, EIGHT_TORSION};
 use curve25519_dalek::scalar::Scalar;
 use proptest::prelude::*;
 use quorate_crypto::identity::{KnownKeys, require_holder, verify};
 use quorate_crypto::{IdentityPublic, IdentitySecret, SignatureError};
 use quorate_types::{DomainTag, IdentityKey, IdentitySignature};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{CryptoRng, Rng, SeedableRng};
 use sha2::{Digest, Sha512};
 
 /// Encodings of the points of small order, the canonical ones first.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use proptest::prelude::*;
 use quorate_crypto::pvss::cheat::{self, Lie};
 use quorate_crypto::pvss::{
@@ -10,8 +12,6 @@ use quorate_crypto::pvss::{
 };
 use quorate_crypto::{PointError, ScalarError, ShareSecret};
 use quorate_types::{Blake3, DomainTag, EncryptionKey, ThresholdKey};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 pub(crate) const CONTEXT: [u8; 32] = [9; 32];
 
@@ -107,6 +107,32 @@ fn roots_of_another_dealing_change_no_verdict() {
         assert_eq!(setup.refusals(&[*given]), [refusal]);
     }
     assert_eq!(roots(&setup.parameters, &one[1..], &Sequential), None);
+}
+
+#[test]
+fn a_point_of_g2_outside_the_subgroup_is_named_among_few_and_among_many() {
+    let setup = Members::new(4, &[3, 2]);
+    let good = setup.deal(&[None, None], 1);
+    let (start, _, length) = setup.place(Part::Commitments);
+    let refusal = Some(DealingError::Point {
+        part: Part::Commitments,
+        position: 1,
+        error: PointError::NotInSubgroup,
+    });
+    let outside = (0..=u8::MAX).find_map(|number| {
+        let mut bytes = good.clone();
+        let point = &mut bytes[start + length..][..length];
+        point.fill(0);
+        (point[0], point[length - 1]) = (0x80, number);
+        (setup.refusal(&bytes) == refusal).then_some(bytes)
+    });
+    let outside = outside.expect("half of all numbers are an x");
+    // Twelve points each: more than are asked one by one.
+    let mut many: Vec<(&[u8], &[u8])> = vec![(&good, &[]); 22];
+    let mut expected = vec![None; many.len()];
+    assert_eq!(setup.refusals(&many), expected);
+    (many[13], expected[13]) = ((&outside[..], &[][..]), refusal);
+    assert_eq!(setup.refusals(&many), expected);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! What members get out of dealings.
 
 use bls12_381::{G1Affine, G1Projective, G2Affine, Scalar as TheirScalar};
+use chacha20::ChaCha20Rng;
 use quorate_crypto::bls::{G2, Scalar, lagrange_at_zero};
 use quorate_crypto::pvss::{
     ChunkFault, ChunkOpening, ChunkTable, Dealing, DecryptError, EncryptionSecret, OpeningError,
@@ -8,7 +9,6 @@ use quorate_crypto::pvss::{
 };
 use quorate_crypto::{PointError, ScalarError, ShareSecret, ThresholdPublic};
 use quorate_types::{CodecError, Decode, Encode, EncryptionKey, ThresholdKey, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 use std::sync::OnceLock;
 

@@ -1,5 +1,6 @@
 //! Encryption keys, their proofs, recipients, a dealer's generator, and sums of shares.
 
+use chacha20::ChaCha20Rng;
 use proptest::prelude::*;
 use quorate_crypto::bls::{G1, G2, Scalar, SecretPolynomial, ShareIndex, lagrange_at_zero};
 use quorate_crypto::pvss::{
@@ -7,7 +8,6 @@ use quorate_crypto::pvss::{
 };
 use quorate_crypto::{IdentitySecret, PointError, ScalarError, ShareSecret};
 use quorate_types::{EncryptionKey, KeyProof, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
 use rand_core::{Rng, SeedableRng};
 
 fn rng() -> ChaCha20Rng {

@@ -1,6 +1,8 @@
 //! Threshold signatures: who can sign, who is named.
 
 use bls12_381::{G1Affine, G1Projective};
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use proptest::prelude::*;
 use quorate_crypto::bls::{DST, G1, G2, Scalar, hash_to_g1, lagrange_at_zero};
 use quorate_crypto::dealer::{Dealt, deal};
@@ -9,8 +11,6 @@ use quorate_crypto::{
     ThresholdPublic, agreement_counts, parse_signature, threshold,
 };
 use quorate_types::{Signature, ThresholdKey, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 const MESSAGE: &[u8] = b"finality of something";
 /// The order of the subgroup, big-endian.

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_dkg::{Ceremony, ChainPlan, Definition, Enrolment, Previous, Purpose};
@@ -14,8 +16,6 @@ use quorate_types::{
     Allocation, AssetId, Execution, GenesisAsset, Member, Rounds, RuleParameters, RulesNumber,
     ShardId, ThresholdKey, TranscriptHash,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 fn enrolment(seed: u64) -> Enrolment {
     let mut rng = ChaCha20Rng::seed_from_u64(seed);

@@ -3,14 +3,14 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_files::WriteError;
 use quorate_files::config::Config;
 use quorate_files::keystore::{
     KeyKind, Keystore, KeystoreError, MalformedKeystore, Passphrase, PublicKey, ScryptCost, Secrets,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 use tempfile::TempDir;
 
 struct World {

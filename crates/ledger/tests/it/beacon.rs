@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_beacon::{
     BeaconError, Departure, DrawnSeats, Operation, Phase, Registration, Report, Succession,
 };
@@ -16,8 +18,6 @@ use quorate_types::{
     Placement, RejectCode, Round, RulesNumber, ShardId, Signature, SignedHead, SparseLeaf,
     StateKey, StateProof, TermStart, ValidatorIndex, leaf_hash,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::support::{block, codes, commit, genesis};
 

@@ -5,6 +5,8 @@ mod fresh;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::dealer::deal;
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_crypto::{IdentitySecret, ShareSecret, ThresholdPublic};
@@ -15,8 +17,6 @@ use quorate_types::{
     Committee, Deal, Decode, DomainTag, Duty, Encode, Enrol, Epoch, Genesis, IdentityKey,
     IdentitySignature, Ready, RejectCode, RulesNumber, Seats, Signature, StateKey, ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::support::{Person, block, codes, commit, genesis};
 

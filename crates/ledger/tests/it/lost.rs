@@ -1,5 +1,7 @@
 //! A shard that has fallen silent: others take nothing more of it, and another committee gets a key on the beacon's log.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_beacon::{Answer, DrawnSeats, Operation, Phase};
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_ledger::duties::record::Ceremony;
@@ -12,8 +14,6 @@ use quorate_types::{
     SignedTransaction, SparseLeaf, StateKey, StateProof, Stop, StopProof, TermStart, Transaction,
     ValidatorIndex, leaf_hash,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::beacon::{World, world};
 use crate::support::{block, codes, commit};

@@ -7,6 +7,8 @@ mod market;
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crossing::{AtomicId, AtomicStatus, Bundle, Supply, audit};
 use quorate_crypto::ThresholdPublic;
 use quorate_crypto::dealer::{Dealt, deal};
@@ -19,8 +21,6 @@ use quorate_types::{
     Height, Network, NextCommittee, Outcome, RejectCode, Round, RulesNumber, ShardId, Signature,
     SignedTransaction, StateKey, Transaction, ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::support::{FEE, FEES, GOLD, Person, block, codes, commit, genesis, run, transaction};
 

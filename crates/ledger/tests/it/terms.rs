@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::ThresholdPublic;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_ledger::{Execution, Ledger, MADE_UP};
@@ -10,8 +12,6 @@ use quorate_types::{
     Execution as Mode, Genesis, Height, NextCommittee, RejectCode, Round, RulesNumber, ShardId,
     Signature, Sitting, StateKey, TermStart, ThresholdKey, ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::support::{FEE, GOLD, Person, block, codes, commit, genesis, transfer};
 

@@ -1,5 +1,7 @@
 //! A committee whose keys a dealer made, and what it certifies: signed by the validators' library, never by this one.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::ThresholdPublic;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_light::TrustedKey;
@@ -7,8 +9,6 @@ use quorate_types::{
     BlockId, Certificate, ChainId, CommitteeHash, Encode, Epoch, EpochRecordHash, Hash32, Header,
     HeaderHash, Height, Round, ShardId, Signature, ThresholdKey, ValidatorIndex, merkle_root,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 pub(crate) struct TestCommittee {
     dealt: Dealt,

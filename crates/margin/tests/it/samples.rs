@@ -1,9 +1,9 @@
 //! Random markets, portfolios and pending lanes, from a seed.
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_margin::{AddOn, Change, Lane, Portfolio, Row, ScenarioTable};
 use quorate_types::{FeedId, InstrumentId};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 /// Random numbers from a seed.
 pub(crate) struct Draw(ChaCha8Rng);

@@ -12,7 +12,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Tells the streams of one listener that it goes down.
 #[derive(Clone, Debug)]
-pub(crate) struct Drain(Arc<watch::Sender<bool>>);
+pub struct Drain(Arc<watch::Sender<bool>>);
 
 impl Default for Drain {
     fn default() -> Self {
@@ -22,12 +22,12 @@ impl Default for Drain {
 
 impl Drain {
     /// Ends all streams.
-    pub(crate) fn start(&self) {
+    pub fn start(&self) {
         self.0.send_replace(true);
     }
 
     /// Resolves once streams are to end.
-    pub(crate) async fn started(&self) {
+    pub async fn started(&self) {
         let mut receiver = self.0.subscribe();
         // The sender is alive as long as `self` is.
         let _ = receiver.wait_for(|started| *started).await;

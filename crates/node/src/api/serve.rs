@@ -167,7 +167,7 @@ pub async fn serve_admin<V: LedgerView, O: Operator>(
 ///
 /// # Errors
 /// [`ServeError`].
-pub(crate) async fn serve_ceremony_admin<S: CeremonyService>(
+pub async fn serve_ceremony_admin<S: CeremonyService>(
     listener: ClientListener,
     service: CeremonyServiceServer<S>,
     health: &Health,

@@ -1,4 +1,5 @@
 //! Servers and clients of peers in one process, for tests of the largest that goes between them.
+#![allow(clippy::unwrap_used, reason = "in tests a panic is the report")]
 
 use std::collections::BTreeSet;
 use std::io;
@@ -24,11 +25,11 @@ const PIPE_BYTES: usize = 1 << 20;
 
 /// The calls that were made.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Calls(Arc<Mutex<BTreeSet<String>>>);
+pub struct Calls(Arc<Mutex<BTreeSet<String>>>);
 
 impl Calls {
     /// One connection to `services`, as the member `caller`.
-    pub(crate) fn connect(&self, services: Routes, caller: ValidatorIndex) -> Channel {
+    pub fn connect(&self, services: Routes, caller: ValidatorIndex) -> Channel {
         let caller = PeerIdentity {
             index: caller,
             is_guest: false,
@@ -60,7 +61,7 @@ impl Calls {
     }
 
     /// That these are all calls between peers of the services that `wanted` names.
-    pub(crate) fn finish(self, wanted: impl Fn(&str) -> bool) {
+    pub fn finish(self, wanted: impl Fn(&str) -> bool) {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../proto/quorate/peer/v1");
         let mut expected = BTreeSet::new();
         for file in std::fs::read_dir(folder).unwrap() {

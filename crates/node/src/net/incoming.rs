@@ -55,7 +55,7 @@ pub struct PeerIdentity {
 
 impl PeerIdentity {
     /// Who made the request with these extensions, if it came to a listener for peers.
-    pub(crate) fn of(request: &Extensions) -> Option<&Self> {
+    pub fn of(request: &Extensions) -> Option<&Self> {
         Caller::of(request)
     }
 }
@@ -82,7 +82,7 @@ pub async fn serve_peers<S: PeerSource + SyncSource>(
 ///
 /// # Errors
 /// [`ServeError`].
-pub(crate) async fn serve_members(
+pub async fn serve_members(
     listener: TcpListener,
     tls: Arc<PeerTls>,
     services: Routes,

@@ -25,7 +25,11 @@ pub enum ClientListener {
 }
 
 impl ClientListener {
-    pub(crate) async fn bind(address: &ListenAddress) -> io::Result<Self> {
+    /// Listens there.
+    ///
+    /// # Errors
+    /// Those of the system.
+    pub async fn bind(address: &ListenAddress) -> io::Result<Self> {
         match address {
             ListenAddress::Tcp(address) => TcpListener::bind(address).await.map(Self::Tcp),
             ListenAddress::Unix(path) => {
@@ -36,7 +40,7 @@ impl ClientListener {
     }
 
     /// Where it listens.
-    pub(crate) fn address(&self) -> io::Result<ListenAddress> {
+    pub fn address(&self) -> io::Result<ListenAddress> {
         match self {
             Self::Tcp(listener) => listener.local_addr().map(ListenAddress::Tcp),
             Self::Unix(_, path) => Ok(ListenAddress::Unix(path.clone())),

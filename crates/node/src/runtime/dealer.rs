@@ -23,9 +23,9 @@ use super::seats::{
     Applicant, address_of, forget_old_shares, opened_by, remember, sequence_after, share_of,
 };
 use super::shared::Shared;
-use crate::ceremony::generator;
 use crate::kept::Kept;
 use crate::metrics::gauge;
+use crate::random::generator;
 use crate::tasks;
 
 /// Pause between two looks at the state.

@@ -25,9 +25,9 @@ use super::seats::{Applicant, Pieces, address_of, kept, pieces, remember, share_
 use super::shared::Shared;
 use super::term;
 use crate::carrier::{Draws, Remote, reach};
-use crate::ceremony::generator;
 use crate::kept::Kept;
 use crate::net::Authorities;
+use crate::random::generator;
 
 /// Pause between two looks at the beacon.
 const PAUSE: Duration = Duration::from_secs(2);

@@ -34,9 +34,9 @@ use super::store::create_directory;
 use super::sync::{Client, client};
 use super::{listen, term};
 use crate::carrier::{Remote, reach};
-use crate::ceremony::generator;
 use crate::kept::Kept;
 use crate::net::{Authorities, PeerTls};
+use crate::random::generator;
 use crate::started;
 
 /// File in the data directory with the addresses that members enrolled with.

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
+use chacha20::ChaCha20Rng;
 use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_settlement::{Body, Expiry, Operation, Order, SignedOperation, SignedOrder, Signer};
 use quorate_types::{AccountId, ChainId, DomainTag, Encode, InstrumentId, Round, ShardId};
-use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 use serde_json::{Value, json};
 

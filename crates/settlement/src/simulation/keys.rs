@@ -1,14 +1,14 @@
 //! Real keys for a market, for tests that verify signatures: one group that is bridge, governance and oracle at once, and
 //! owners of accounts.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_crypto::{IdentitySecret, ThresholdPublic};
 use quorate_types::{
     AccountId, Allocation, DomainTag, EthereumGenesis, FeedId, Genesis, GenesisAsset, GenesisFeed,
     MarketGenesis, Round, Signature, ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use super::setting::{ETH_FEED, QUOTE};
 use crate::entity::{FeedRound, Parameters};

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_ethereum::DepositProof;
 use quorate_ethereum::mock::Mock;
 use quorate_margin::{SVI_SCALE, Terms};
 use quorate_types::{
     AccountId, AssetId, Epoch, FeedId, Hash32, IdentityKey, InstrumentId, Round, ShardId,
 };
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use super::input::Input;
 use super::setting::{

@@ -1,10 +1,10 @@
 //! Who takes part, with their keys and habits.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::threshold::ShareSecret;
 use quorate_types::{AccountId, AssetId, IdentityKey, ThresholdKey};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use super::dice::Dice;
 use super::{ETH, QUOTE};

@@ -1,7 +1,7 @@
 //! Seeded chance.
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 
 /// A generator of whole numbers.
 pub(super) struct Dice(ChaCha8Rng);

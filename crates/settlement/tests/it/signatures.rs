@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_crypto::{IdentitySecret, ThresholdPublic};
 use quorate_margin::Terms;
@@ -14,8 +16,6 @@ use quorate_types::{
     AccountId, ChainId, DomainTag, Epoch, InstrumentId, RejectCode, Round, ShardId, Signature,
     ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 const CHAIN: ChainId = ChainId([5; 32]);
 const SHARD: ShardId = ShardId(2);

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_crypto::{IdentitySecret, ThresholdPublic};
 use quorate_files::genesis_file;
@@ -11,8 +13,6 @@ use quorate_types::{
     Execution, Genesis, GenesisAsset, Header, Height, Member, RuleParameters, RulesNumber, ShardId,
     SparseLeaf, StateKey, ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 pub(crate) const ASSET: AssetId = AssetId(1);
 /// What was collected of [`ASSET`], from the first account.

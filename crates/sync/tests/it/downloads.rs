@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_crypto::IdentitySecret;
 use quorate_ledger::{KeyRange, Ledger, Snapshot, StateChunk};
 use quorate_sync::{Download, Request};
 use quorate_types::{
     Allocation, AssetId, Encode, Execution, Genesis, GenesisAsset, Hash32, StateKey, ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use crate::support::genesis;
 

@@ -1,5 +1,7 @@
 //! Points, tails and histories of a chain that is made up as far as nobody verifies it: nothing but the truth is taken.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::ShareSecret;
 use quorate_crypto::dealer::deal;
 use quorate_sync::{
@@ -10,8 +12,6 @@ use quorate_types::{
     EpochRecordHash, Hash32, Header, HeaderHash, Height, IdentityKey, Member, Peaks, Round,
     RuleParameters, ShardId, ThresholdKey, ValidatorIndex, blocks_root,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 const N: u16 = 4;
 

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
 use nix::time::{ClockId, clock_gettime};
+use quorate_ceremony::Threads;
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::{self, grouped};
-use quorate_console::random;
 use quorate_console::tell;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::{ChunkTable, Dealing, EncryptionSecret, Sequential};
@@ -19,7 +19,7 @@ use quorate_dkg::{
     VALIDATED_TOGETHER, transcript_hash,
 };
 use quorate_files::{Audience, Existing, write_file};
-use quorate_node::ceremony::RayonParallel;
+use quorate_node::random;
 use quorate_types::{Encode, Signature, ValidatorIndex};
 use serde::Serialize;
 
@@ -102,7 +102,6 @@ impl Committee {
 fn measure(members: u16, transcripts: Option<&Path>) -> anyhow::Result<Row> {
     let committee = Committee::new(members)?;
     let ceremony = &committee.ceremony;
-    let threads = RayonParallel::new()?;
     let mut rng = random::generator();
     let clock = Clock::start();
     let mut signed = Vec::new();
@@ -124,7 +123,7 @@ fn measure(members: u16, transcripts: Option<&Path>) -> anyhow::Result<Row> {
     let with_roots: Vec<_> = with_roots.collect();
     let some = &with_roots[..with_roots.len().min(IN_PARALLEL)];
     let start = Instant::now();
-    for verdict in SignedDealing::validate_all(ceremony, some, &threads) {
+    for verdict in SignedDealing::validate_all(ceremony, some, &Threads) {
         verdict?;
     }
     let parallel_ms = milliseconds(start.elapsed()) / some.len() as f64;
@@ -150,7 +149,7 @@ fn measure(members: u16, transcripts: Option<&Path>) -> anyhow::Result<Row> {
     let decrypt = clock.elapsed();
     let transcript = certify(&committee, signed, &dealings, keys, &table)?;
     let start = Instant::now();
-    transcript.verify(&threads)?;
+    transcript.verify(&Threads)?;
     let verify = start.elapsed();
     let bytes = transcript.to_bytes();
     if let Some(folder) = transcripts {

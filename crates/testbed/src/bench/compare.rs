@@ -14,6 +14,7 @@ use quorate_console::failure::{Failure, Kind};
 use quorate_console::output;
 use quorate_console::tell;
 use quorate_files::config::Pruning;
+use quorate_load::{Load, Opaque, Source};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
 use tempfile::TempDir;
@@ -22,8 +23,6 @@ use super::args::BenchCompareArgs;
 use super::measure::{Gauge, Measured};
 use super::network::{lay_out, signed_transfers};
 use crate::layout::{Network, Plan};
-use crate::load::opaque::Opaque;
-use crate::load::{Load, Source};
 use crate::process::Committee;
 use crate::program;
 use ratio::{Compared, Pair};
@@ -177,6 +176,10 @@ async fn turn(
     let directory = directory.context("cannot make a temporary directory")?;
     let mut network = network.copy_to(directory.path())?;
     network.begin_under(RulesNumber(version.rules))?;
+    // Programs that know only the first rules know no rest either.
+    if RulesNumber(version.rules) > RulesNumber::FIRST {
+        network.let_rest()?;
+    }
     let network = &network;
     let rate = match row {
         Row::Idle => 0,
@@ -186,7 +189,7 @@ async fn turn(
     };
     let measured = if row.execution() == Execution::Opaque {
         let endpoints = network.endpoints(CONNECTIONS).into_iter();
-        let sources = endpoints.map(|endpoint| (endpoint, Opaque::new(TRANSACTION_BYTES)));
+        let sources = endpoints.map(|endpoint| (endpoint, Opaque::new(TRANSACTION_BYTES).into()));
         attend(args, rate, sources.collect(), version, network).await
     } else {
         let wanted = rate.saturating_mul(args.warmup + args.seconds);
@@ -199,10 +202,10 @@ async fn turn(
     })
 }
 
-async fn attend<S: Source>(
+async fn attend(
     args: &BenchCompareArgs,
     rate: u64,
-    sources: Vec<(String, S)>,
+    sources: Vec<(String, Source)>,
     version: &Version,
     network: &Network,
 ) -> Result<Measured, Failure> {

@@ -14,6 +14,7 @@ use quorate_console::output::{self, grouped};
 use quorate_console::tell;
 use quorate_files::config::{Config, Pruning};
 use quorate_files::{Audience, Existing, write_file};
+use quorate_load::{Load, Opaque, Tally};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
 
@@ -21,8 +22,6 @@ use super::args::BenchFloodArgs;
 use super::measure::{Gauge, Quantiles, resident_mib};
 use super::network::lay_out;
 use crate::layout::{Network, Plan};
-use crate::load::opaque::Opaque;
-use crate::load::{Load, Tally};
 use crate::process::{Committee, Member};
 use flooder::Flooder;
 use source::Style;

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_load::{Load, Tally};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::load::{Load, Tally};
 use crate::process::Member;
 use crate::scrape::{Histogram, Scrape, Scraper};
 

@@ -3,11 +3,11 @@
 use anyhow::Context;
 use quorate_console::failure::Failure;
 use quorate_console::tell;
+use quorate_load::Source;
 use tempfile::TempDir;
 
 use crate::ceremony::DEVNET_KEYS;
 use crate::layout::{Network, Plan};
-use crate::load::transfers::Transfers;
 
 /// Most transfers that are signed before the start: about 100 MiB.
 const SIGNED_AHEAD_MAX: u64 = 400_000;
@@ -34,12 +34,13 @@ pub(super) fn signed_transfers(
     network: &Network,
     connections: u16,
     wanted: u64,
-) -> Vec<(String, Transfers)> {
-    let mut sources = network.transfers(connections);
+) -> Vec<(String, Source)> {
+    let sources = network.transfers(connections).into_iter();
     let accounts = network.accounts.len().max(1) as u64;
     let each = wanted.min(SIGNED_AHEAD_MAX).div_ceil(accounts);
-    for (_, source) in &mut sources {
+    let prepared = sources.map(|(endpoint, mut source)| {
         source.prepare(usize::try_from(each).unwrap_or(usize::MAX));
-    }
-    sources
+        (endpoint, source.into())
+    });
+    prepared.collect()
 }

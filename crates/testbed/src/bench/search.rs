@@ -5,10 +5,10 @@ use std::time::Duration;
 use quorate_console::failure::Failure;
 use quorate_console::output::grouped;
 use quorate_console::tell;
+use quorate_load::Load;
 use serde::Serialize;
 
 use super::measure::{Gauge, Measured};
-use crate::load::Load;
 use crate::process::Committee;
 
 /// Where the search starts, in transactions a second.

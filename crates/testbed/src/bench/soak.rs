@@ -11,6 +11,7 @@ use quorate_console::notes::Notes;
 use quorate_console::output::{self, grouped};
 use quorate_files::config::Pruning;
 use quorate_files::{Audience, Existing, write_file};
+use quorate_load::{Load, Opaque, Source, Tally};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
 use tokio::time::{Instant, MissedTickBehavior};
@@ -20,8 +21,6 @@ use super::flood::flooder::Flooder;
 use super::network::lay_out;
 use crate::check::{self, by_genesis};
 use crate::layout::{Network, Plan};
-use crate::load::opaque::Opaque;
-use crate::load::{Load, Source, Tally};
 use crate::process::Committee;
 use crate::watch::Progress;
 use sample::{MIB, Sample, per_hour, sample};
@@ -121,9 +120,9 @@ pub(super) async fn run(args: &BenchSoakArgs, json: bool) -> Result<(), Failure>
     Ok(())
 }
 
-async fn attend<S: Source>(
+async fn attend(
     args: &BenchSoakArgs,
-    mut sources: Vec<(String, S)>,
+    mut sources: Vec<(String, impl Into<Source>)>,
     network: &Network,
     committee: &mut Committee,
 ) -> Result<Report, Failure> {

@@ -10,6 +10,7 @@ use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::{self, grouped};
 use quorate_console::tell;
 use quorate_files::config::Pruning;
+use quorate_load::{Load, Opaque, Source};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
 
@@ -19,8 +20,6 @@ use super::network::{lay_out, signed_transfers};
 use super::search;
 use super::trace::{self, Waited};
 use crate::layout::Plan;
-use crate::load::opaque::Opaque;
-use crate::load::{Load, Source};
 use crate::process::Committee;
 
 /// Fee of a transfer.
@@ -71,7 +70,7 @@ pub(super) async fn run(args: BenchArgs, json: bool) -> Result<(), Failure> {
         let size = usize::try_from(args.transaction_bytes).unwrap_or(usize::MAX);
         let endpoints = network.endpoints(args.connections).into_iter();
         let sources = endpoints
-            .map(|endpoint| (endpoint, Opaque::new(size)))
+            .map(|endpoint| (endpoint, Opaque::new(size).into()))
             .collect();
         attend(&args, sources, &mut committee).await
     } else {
@@ -95,9 +94,9 @@ pub(super) async fn run(args: BenchArgs, json: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn attend<S: Source>(
+async fn attend(
     args: &BenchArgs,
-    sources: Vec<(String, S)>,
+    sources: Vec<(String, Source)>,
     committee: &mut Committee,
 ) -> Result<Report, Failure> {
     let transaction_bytes = sources

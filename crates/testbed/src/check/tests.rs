@@ -1,7 +1,7 @@
 //! What the checks notice.
 
-use quorate_console::random;
 use quorate_crypto::ShareSecret;
+use quorate_node::random;
 use quorate_types::{
     BlockId, ChainId, CommitteeHash, Epoch, EpochRecordHash, Hash32, Header, HeaderHash, ShardId,
     ValidatorIndex,

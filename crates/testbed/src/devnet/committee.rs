@@ -5,9 +5,10 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::{self, grouped};
-use quorate_console::random;
 use quorate_console::tell;
 use quorate_crypto::IdentitySecret;
+use quorate_load::{Load, Tally};
+use quorate_node::random;
 use serde::Serialize;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -17,7 +18,6 @@ use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::{self, Checked, by_genesis};
 use crate::layout::Network;
-use crate::load::{Load, Tally};
 use crate::process::Committee;
 use crate::watch::{DRAIN, Progress, telling};
 

@@ -7,13 +7,13 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, ensure};
+use quorate_ceremony::Threads;
 use quorate_console::change;
 use quorate_console::client::Client;
 use quorate_console::epoch;
 use quorate_console::failure::Failure;
 use quorate_console::keys;
-use quorate_console::random;
 use quorate_console::trust::Trust;
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_crypto::{IdentitySecret, ShareSecret};
@@ -23,6 +23,7 @@ use quorate_files::config::{Config, Listen, Peer};
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_files::{Audience, Existing, write_file};
 use quorate_ledger::duties::record::Progress;
+use quorate_node::random;
 use quorate_types::{
     Epoch, Genesis, Member, NextCommittee, RulesNumber, ShardId, Signature, TranscriptHash,
     ValidatorIndex,
@@ -212,12 +213,11 @@ impl Turns {
             name, purpose, 0, None, enrolments, &organiser,
         ))?;
         let mut reshare = Reshare::new(Arc::new(ceremony.clone()))?;
-        let threads = keys::threads().map_err(|failure| anyhow!("{failure}"))?;
         for seat in self.seats.iter().take(usize::from(self.previous.quorum)) {
             let dealing =
                 SignedDealing::deal(&ceremony, &seat.identity, seat.share.as_ref(), &mut rng)?;
             ensure!(
-                reshare.order(dealing, &threads) == Ordered::Counted,
+                reshare.order(dealing, &Threads) == Ordered::Counted,
                 "a dealing does not count"
             );
         }

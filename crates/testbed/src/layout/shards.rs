@@ -5,10 +5,10 @@ use std::path::Path;
 use anyhow::Context;
 use quorate_console::failure::Failure;
 use quorate_console::genesis::bound;
-use quorate_console::random;
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_node::random;
 use quorate_settlement::synthetic::{self, Cast, Span};
 use quorate_types::{
     BeaconGenesis, BeaconRules, Execution, FirstValidator, Hash32, MarketGenesis, Placement,

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_settlement::SignedOperation;
 use quorate_types::{Decode, Encode, Hash32, Height, Outcome};
 use quorate_venue::{Manner, State, Trade};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use super::world::{ADA, BOB, World};
 

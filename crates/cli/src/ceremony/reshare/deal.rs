@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use quorate_console::ceremony::transcript::read_bounded;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::{keys, output, random};
+use quorate_console::{keys, output};
 use quorate_dkg::{Ceremony, SignedDealing};
+use quorate_node::random;
 use quorate_types::{CeremonyId, Decode, Encode};
 use serde::Serialize;
 

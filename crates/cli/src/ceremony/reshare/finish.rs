@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context;
+use quorate_ceremony::Threads;
 use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::output;
 use quorate_console::tell;
-use quorate_console::{keys, output};
 use quorate_types::ValidatorIndex;
 use serde::Serialize;
 
@@ -59,7 +60,7 @@ pub(crate) fn run(args: &FinishArgs, json: bool) -> Result<(), Failure> {
         })
         .or_fail(Kind::Incomplete)?;
     finished
-        .verify(&keys::threads()?)
+        .verify(&Threads)
         .context("the combined transcript does not verify: report it")
         .or_fail(Kind::Unverified)?;
     transcript::write(&finished, &args.out).or_fail(Kind::File)?;

@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
+use quorate_ceremony::Threads;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::{keys, output};
+use quorate_console::output;
 use quorate_dkg::DealerEvidence;
 use quorate_dkg::reshare::Ordered;
 use quorate_types::Encode;
@@ -36,7 +37,6 @@ struct Judged {
 
 pub(crate) fn run(args: &OrderArgs, json: bool) -> Result<(), Failure> {
     let mut reshare = begin(define::read(&args.definition)?, &args.definition)?;
-    let threads = keys::threads()?;
     let (mut judged, mut counted) = (Vec::new(), Vec::new());
     for path in &args.dealings {
         let dealing = match deal::read(path) {
@@ -46,7 +46,7 @@ pub(crate) fn run(args: &OrderArgs, json: bool) -> Result<(), Failure> {
                 continue;
             }
         };
-        let ordered = reshare.order(dealing.clone(), &threads);
+        let ordered = reshare.order(dealing.clone(), &Threads);
         let evidence = match &ordered {
             Ordered::Evidence(evidence) => {
                 Some(write_evidence(evidence, &args.evidence).or_fail(Kind::File)?)

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
+use quorate_ceremony::Threads;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::keys;
 use quorate_dkg::Ceremony;
 use quorate_dkg::reshare::{Ignored, Ordered, Reshare};
 
@@ -25,10 +25,9 @@ pub(super) fn replay(definition: &Path, list: &Path) -> Result<Reshare, Failure>
     let ceremony = define::read(definition)?;
     let dealings = list::read(list, &ceremony.id())?;
     let mut reshare = begin(ceremony, definition)?;
-    let threads = keys::threads()?;
     for dealing in dealings {
         let dealer = dealing.dealer;
-        let ordered = reshare.order(dealing, &threads);
+        let ordered = reshare.order(dealing, &Threads);
         if ordered != Ordered::Counted {
             let error = anyhow!(
                 "{}: the dealing of old member {dealer} does not count: {}",

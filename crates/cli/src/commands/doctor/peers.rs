@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_console::output::grouped;
-use quorate_console::random;
 use quorate_crypto::IdentitySecret;
 use quorate_files::config::{Config, Peer};
 use quorate_node::api::PEER_VERSION;
 use quorate_node::net::{
     AddressFault, PeerTls, TlsError, WrongServer, identity_at, peer_channel, peer_client,
 };
+use quorate_node::random;
 use quorate_node::time::unix_millis;
 use quorate_rpc::peer::v1::consensus_service_client::ConsensusServiceClient;
 use quorate_rpc::peer::v1::{HelloRequest, HelloResponse};

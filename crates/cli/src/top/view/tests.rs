@@ -2,8 +2,6 @@ use std::time::Duration;
 
 use quorate_rpc::admin::v1::{ConnectionState, PeerStatus};
 use quorate_rpc::common::v1::ServiceInfo;
-use ratatui::Terminal;
-use ratatui::backend::TestBackend;
 
 use super::*;
 
@@ -36,17 +34,15 @@ fn says(validator: u32, height: u64, lost: Option<u32>) -> GetStatusResponse {
     }
 }
 
-fn shown(network: &Network, now: Instant, width: u16, height: u16) -> Vec<String> {
-    let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
-    terminal.draw(|frame| draw(frame, network, now)).unwrap();
-    let buffer = terminal.backend().buffer();
-    let cells = buffer.content().chunks(width.into());
-    let lines = cells.map(|line| {
-        line.iter()
-            .map(ratatui::buffer::Cell::symbol)
-            .collect::<String>()
-    });
-    lines.map(|line| line.trim_end().to_owned()).collect()
+fn shown(network: &Network, now: Instant, columns: usize, rows: usize) -> Vec<String> {
+    let lines = draw(network, now, columns, rows);
+    assert_eq!(lines.len(), rows);
+    let trimmed = |line: &Line| {
+        let text = line.text();
+        assert_eq!(text.chars().count(), columns, "{text}");
+        text.trim_end().to_owned()
+    };
+    lines.iter().map(trimmed).collect()
 }
 
 fn line_with<'a>(lines: &'a [String], text: &str) -> &'a str {

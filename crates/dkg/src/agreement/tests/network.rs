@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_types::{Blake3, DomainTag, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use crate::agreement::{Agreement, Message, Mutation, Output};
 use crate::member_set::MemberSet;

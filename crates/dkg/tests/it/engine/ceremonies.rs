@@ -59,12 +59,12 @@ fn a_slow_member_takes_the_result_from_others() {
 
 #[test]
 fn a_member_with_another_key_is_told_so() {
+    use chacha20::rand_core::SeedableRng;
     use quorate_crypto::pvss::EncryptionSecret;
     use quorate_dkg::{KeyHolder, KeyHolderError};
-    use rand_chacha::rand_core::SeedableRng;
     use std::sync::Arc;
 
-    let mut rng = rand_chacha::ChaCha20Rng::seed_from_u64(99);
+    let mut rng = chacha20::ChaCha20Rng::seed_from_u64(99);
     let other = Arc::new(EncryptionSecret::generate(&mut rng));
     let refused = KeyHolder::new(&FOUR.ceremony, FOUR.identities[1].clone(), other);
     let expected = KeyHolderError::OtherEncryptionKey(ValidatorIndex(1));

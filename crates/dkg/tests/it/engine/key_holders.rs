@@ -2,13 +2,13 @@
 
 use std::sync::LazyLock;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::pvss::cheat::{self, Lie};
 use quorate_dkg::{
     CoinJob, DealerEvidence, DealingName, HIGH, Job, JobFailure, JobResult, SignedDealing,
 };
 use quorate_types::{Signature, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use super::liars::FOUR;
 use super::work::{RealWork, Work, set};

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_dkg::agreement;
 use quorate_dkg::{DealerEvidence, Effect, Engine, Input, MemberSet, Message, Role, SignedDealing};
 use quorate_types::{Signature, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use super::work::{Committee, FakeWork, INVALID, set};
 use super::world::{Late, World};

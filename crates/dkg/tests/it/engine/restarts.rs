@@ -1,8 +1,8 @@
 //! Restarts from every prefix of a log, and lost logs.
 
+use chacha20::rand_core::Rng;
 use quorate_dkg::{Engine, Input, MemberSet, Phase, Role};
 use quorate_types::ValidatorIndex;
-use rand_chacha::rand_core::Rng;
 
 use super::liars::{FOUR, hint, seeds};
 use super::log::Log;

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::{ChunkTable, DealingError, EncryptionSecret, Sequential};
 use quorate_dkg::{
@@ -10,8 +12,6 @@ use quorate_dkg::{
     JobResult, KeyHolder, Keys, MemberSet, Purpose, SignedDealing, transcript_hash,
 };
 use quorate_types::{Signature, ThresholdKey, TranscriptHash, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 static TABLE: LazyLock<ChunkTable> = LazyLock::new(ChunkTable::new);
 

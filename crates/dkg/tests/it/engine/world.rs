@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_dkg::{
     DealerEvidence, DealingName, Effect, Engine, Input, Job, MemberSet, Message, MessageError,
     Outcome, Record, Role, SignedDealing,
 };
 use quorate_types::ValidatorIndex;
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use super::liars::Liar;
 use super::log::{Log, contradiction};

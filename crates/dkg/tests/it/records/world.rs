@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, LazyLock};
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret, Sequential};
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_dkg::reshare::{Handover, Ordered, Ready, Reshare};
@@ -10,8 +12,6 @@ use quorate_dkg::{
     transcript_hash,
 };
 use quorate_types::{DomainTag, Signature, ValidatorIndex};
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 /// The table of chunks, which takes some hundredths of a second to make.
 pub(crate) static TABLE: LazyLock<ChunkTable> = LazyLock::new(ChunkTable::new);

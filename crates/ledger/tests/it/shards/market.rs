@@ -1,5 +1,7 @@
 //! A market among payment shards: money goes there and back, is held for what others decide, and is all there after every commit.
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::SeedableRng;
 use quorate_crossing::{
     AtomicStatus, AtomicTransaction, CreditLeg, DebitLeg, Outcome as Decision, Participant, audit,
 };
@@ -14,8 +16,6 @@ use quorate_types::{
     Network, NetworkError, Outcome, RejectCode, Round, RulesNumber, ShardId, SignedTransaction,
     ValidatorIndex,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use super::atomic::{sign, submit};
 use super::{ONE, Shard, TWO};

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use chacha20::ChaCha20Rng;
 use quorate_crypto::dealer::deal;
 use quorate_crypto::identity::IdentitySecret;
 use quorate_files::address::ListenAddress;
@@ -12,6 +13,7 @@ use quorate_files::config::{Config, Listen, Peer};
 use quorate_files::genesis_file;
 use quorate_files::keystore::Secrets;
 use quorate_light::TrustedKey;
+use quorate_node::net::free_address;
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse, ListEvidenceRequest};
@@ -30,13 +32,11 @@ use quorate_types::{
     Execution, Genesis, GenesisAsset, Header, KeySignature, Member, MerkleProof, PastHead,
     ProofBundle, Round, RuleParameters, RulesNumber, ShardId, SignedTransaction, Transaction,
 };
-use rand_chacha::ChaCha20Rng;
 use rand_core::SeedableRng;
 use tempfile::TempDir;
 use tonic::Status;
 use tonic::transport::Endpoint;
 
-use crate::free_address;
 use crate::network::browser::ask;
 
 /// Validators of every committee here.

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_node::net::free_address;
 use quorate_node::{Node, NodeError, RivalError, StartOptions};
 use quorate_types::Round;
 
 use super::committee::{Committee, SIZE, Seat, copy_directory, stop_all, until, until_settled};
-use crate::free_address;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use nix::sys::signal::Signal;
 use quorate_console::failure::Failure;
 use quorate_console::notes::Notes;
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 use tokio::time::Instant;
 
 use super::links::{Link, State};

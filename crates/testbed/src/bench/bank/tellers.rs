@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::anyhow;
+use chacha20::ChaCha20Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_console::client::{Client, within};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::transaction::sign;
@@ -21,8 +23,6 @@ use quorate_types::{
     AccountId, Body, Encode, HeaderHash, Height, Outcome, RejectCode, Round, SignedTransaction,
     Transaction, TransactionId,
 };
-use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 use tokio::time::Instant;
 
 use crate::layout::{ASSET, Network};

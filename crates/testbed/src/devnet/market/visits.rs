@@ -6,13 +6,13 @@ use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::grouped;
 use quorate_console::shards::Shards;
 use quorate_console::supply::SupplyLine;
+use quorate_load::Load;
 use serde::Serialize;
 
 use crate::check;
 use crate::devnet::args::DevnetArgs;
 use crate::devnet::turns::to_who_stays;
 use crate::layout::{ASSET, Network};
-use crate::load::Load;
 use crate::process::Committee;
 
 /// Lane of payments to the first market, and from a market to the first shard; the next ones have the lanes after it.

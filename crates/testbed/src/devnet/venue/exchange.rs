@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
+use chacha20::rand_core::Rng;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::random;
 use quorate_console::transaction::submit_certified;
 use quorate_console::trust::{Trust, unverified};
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_margin::{AddOn, Contract, Terms};
+use quorate_node::random;
 use quorate_node::time::unix_millis;
 use quorate_rpc::settlement::v1::GetEntryRequest;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
@@ -22,7 +23,6 @@ use quorate_types::{
     AccountId, ChainId, Decode, DomainTag, Encode, EntryKey, InstrumentId, MarketGenesis, Outcome,
     Round, ShardId, TransactionId,
 };
-use rand_chacha::rand_core::Rng;
 use tokio::time::{Instant, sleep};
 
 /// What is traded.

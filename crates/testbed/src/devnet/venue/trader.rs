@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_console::random;
+use chacha20::rand_core::Rng;
+use quorate_node::random;
 use quorate_node::time::unix_millis;
 use quorate_types::{AccountId, ChainId, ShardId};
 use quorate_venue::Manner;
@@ -11,7 +12,6 @@ use quorate_venue::limits::LISTED_MAX;
 use quorate_venue::message::{
     Channel, ClosedShown, FillShown, PlacedShown, Request, Stage, Ticker,
 };
-use rand_chacha::rand_core::Rng;
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
