@@ -1,4 +1,4 @@
-//! The one place where randomness enters the program.
+//! Randomness from the operating system, for engines and commands.
 
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;

@@ -25,8 +25,8 @@ const DIM: Color = Color::DarkGrey;
 pub(super) fn draw(network: &Network, now: Instant, columns: usize, rows: usize) -> Vec<Line> {
     let mut lines = vec![summary(network)];
     let mut table = table(network, columns);
-    // Beside the summary, the rule and the keys.
-    table.truncate(rows.saturating_sub(WARNINGS_MIN + 3));
+    // Beside the summary, the rule and the keys; but the headings and one member come first.
+    table.truncate(rows.saturating_sub(WARNINGS_MIN + 3).max(2));
     lines.append(&mut table);
     lines.push(Line::colored("─".repeat(columns), DIM));
     lines.extend(network.warnings.iter().map(|warning| note(warning, now)));

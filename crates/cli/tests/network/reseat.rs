@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate_files::config::Config;
 use quorate_files::keystore::Keystore;
 use quorate_rpc::ledger::v1::GetServiceInfoRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
@@ -16,6 +17,23 @@ pub(crate) async fn epoch(committee: &Committee, index: usize) -> Option<u64> {
     let mut ledger = LedgerServiceClient::new(connect(committee.public(index)).await.ok()?);
     let answer = ledger.get_service_info(GetServiceInfoRequest {}).await;
     answer.ok()?.into_inner().info?.epoch
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_committee_that_would_rest_gets_fresh_shares_after_so_many_heights() {
+    let mut committee = Committee::lay_out();
+    for index in ALL {
+        let mut config = Config::read(&committee.config(index)).unwrap();
+        (config.refresh_heights, config.pacing.rest_interval_ms) = (100, 60_000);
+        config.pacing.idle_interval_ms = 20;
+        std::fs::write(committee.config(index), config.to_toml()).unwrap();
+        committee.run(index);
+    }
+    let story = || committee.log(0);
+    until("the next term", story, async || {
+        epoch(&committee, 0).await >= Some(1)
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

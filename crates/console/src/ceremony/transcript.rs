@@ -1,12 +1,12 @@
 //! Transcripts of ceremonies: read, verified and written.
 
-use std::io::{IsTerminal, Read};
+use std::io::Read;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate_ceremony::Threads;
-use quorate_crypto::pvss::Parallel;
 use quorate_dkg::{Transcript, VerifiedTranscript};
 use quorate_files::{Audience, Existing, write_file};
 use quorate_types::{Decode, Encode};
@@ -49,22 +49,16 @@ pub struct Checked {
     pub verified: VerifiedTranscript,
 }
 
-/// Verifies all of a transcript that came from `origin`, and shows how far it is on a terminal.
+/// Verifies all of a transcript that came from `origin`, and shows on a terminal that it does.
 pub fn verify(transcript: Transcript, origin: &str) -> Result<Checked, Failure> {
-    let bar = std::io::stderr().is_terminal().then(|| {
-        let style =
-            ProgressStyle::with_template("verifying dealings {bar:40} {pos}/{len} {elapsed}");
-        let dealings = u64::try_from(transcript.dealings.len()).unwrap_or(u64::MAX);
-        ProgressBar::new(dealings)
-            .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
-    });
-    let verified = match &bar {
-        Some(bar) => transcript.verify(&Counted(bar)),
-        None => transcript.verify(&Threads),
-    };
-    if let Some(bar) = bar {
-        bar.finish_and_clear();
-    }
+    let dealings = transcript.dealings.len();
+    let style = ProgressStyle::with_template("{spinner} {msg} {elapsed}");
+    let spinner = ProgressBar::new_spinner()
+        .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()))
+        .with_message(format!("verifying {dealings} dealings"));
+    spinner.enable_steady_tick(Duration::from_millis(200));
+    let verified = transcript.verify(&Threads);
+    spinner.finish_and_clear();
     let verified = verified
         .with_context(|| format!("the transcript of {origin} does not verify"))
         .or_fail(Kind::Unverified)?;
@@ -72,18 +66,6 @@ pub fn verify(transcript: Transcript, origin: &str) -> Result<Checked, Failure> 
         transcript,
         verified,
     })
-}
-
-/// All threads, counting jobs: a transcript's verification has one for each dealing.
-struct Counted<'a>(&'a ProgressBar);
-
-impl Parallel for Counted<'_> {
-    fn run(&self, jobs: usize, job: &(dyn Fn(usize) + Sync)) {
-        Threads.run(jobs, &|index| {
-            job(index);
-            self.0.inc(1);
-        });
-    }
 }
 
 /// Reads a transcript and verifies all of it.

@@ -111,28 +111,22 @@ fn roots_of_another_dealing_change_no_verdict() {
 
 #[test]
 fn a_point_of_g2_outside_the_subgroup_is_named_among_few_and_among_many() {
-    let setup = Members::new(4, &[3, 2]);
-    let good = setup.deal(&[None, None], 1);
-    let (start, _, length) = setup.place(Part::Commitments);
-    let refusal = Some(DealingError::Point {
-        part: Part::Commitments,
-        position: 1,
-        error: PointError::NotInSubgroup,
-    });
-    let outside = (0..=u8::MAX).find_map(|number| {
-        let mut bytes = good.clone();
+    // The second has 260 points of G2: more than are asked one by one.
+    for setup in [Members::new(4, &[3, 2]), Members::new(128, &[86, 43])] {
+        let mut bytes = setup.deal(&[None, None], 1);
+        assert_eq!(setup.refusal(&bytes), None);
+        let (start, _, length) = setup.place(Part::Commitments);
         let point = &mut bytes[start + length..][..length];
         point.fill(0);
-        (point[0], point[length - 1]) = (0x80, number);
-        (setup.refusal(&bytes) == refusal).then_some(bytes)
-    });
-    let outside = outside.expect("half of all numbers are an x");
-    // Twelve points each: more than are asked one by one.
-    let mut many: Vec<(&[u8], &[u8])> = vec![(&good, &[]); 22];
-    let mut expected = vec![None; many.len()];
-    assert_eq!(setup.refusals(&many), expected);
-    (many[13], expected[13]) = ((&outside[..], &[][..]), refusal);
-    assert_eq!(setup.refusals(&many), expected);
+        // x = 2.
+        (point[0], point[length - 1]) = (0x80, 2);
+        let refusal = DealingError::Point {
+            part: Part::Commitments,
+            position: 1,
+            error: PointError::NotInSubgroup,
+        };
+        assert_eq!(setup.refusal(&bytes), Some(refusal));
+    }
 }
 
 #[test]

@@ -12,7 +12,7 @@ use quorate_ledger::duties::record::{Ceremony, Progress, Sitter};
 use quorate_ledger::duties::{Case, Owed, case, look_ahead, owed, owed_to_lost, progress};
 use quorate_types::{
     Consent, Deal, DomainTag, Duty, Encode, EncryptionKey, Epoch, Height, IdentityKey,
-    IdentitySignature, Ready, Seats, ValidatorIndex,
+    IdentitySignature, Ready, Seats, Timestamp, ValidatorIndex,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -35,6 +35,8 @@ const AGAIN_AFTER: u64 = 100;
 /// The age of a term, in heights, at which members enrol for the next one though nobody is named yet: who is away then gets a share all the
 /// same.
 const ENROL_AFTER: u64 = 1_000;
+/// Or when they have run in it for so long: a chain that rests takes more than an hour for those heights.
+const ENROL_AFTER_RUNNING: Timestamp = Timestamp(120_000_000);
 
 /// The part of a validator that sees to its committee's change.
 pub(crate) struct Dealer {
@@ -210,6 +212,7 @@ impl Dealer {
             named.is_some_and(|named| !named.seats.is_empty())
         };
         let early = progress.height.0 < start.0.saturating_add(ENROL_AFTER)
+            && self.shared.now() < ENROL_AFTER_RUNNING
             && !progress.sitting.iter().any(named);
         if early || self.is_on_its_way(Said::Enrolled, progress.height) {
             return Ok(());

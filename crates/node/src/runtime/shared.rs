@@ -494,10 +494,11 @@ impl Shared {
         }
     }
 
-    /// Whether rounds must go on though nothing is to be ordered: something on the chain counts them or heights.
+    /// Whether rounds must go on though nothing is to be ordered: something on the chain counts them or heights, or the operator does.
     pub(crate) fn counts_heights(&self) -> bool {
         self.market.is_some()
             || self.beacon.is_some()
+            || self.config.refresh_heights > 0
             || is_changing(&self.archive.latest_snapshot(), &self.committee)
     }
 

@@ -1,5 +1,5 @@
 //! Slices of simulated networks of shards, and proofs that mistakes between shards are noticed.
-//! `cargo test --release -p quorate-sim --test it networks -- --nocapture` prints which seed noticed what.
+//! `cargo test -p quorate-sim --test it networks -- --nocapture` prints which seed noticed what.
 
 use quorate_sim::shards::{
     ShardsCause, ShardsFault, ShardsMutation, ShardsOptions, ShardsReport, run_network,

@@ -177,7 +177,7 @@ async fn turn(
     let mut network = network.copy_to(directory.path())?;
     network.begin_under(RulesNumber(version.rules))?;
     // Programs that know only the first rules know no rest either.
-    if RulesNumber(version.rules) > RulesNumber::FIRST {
+    if row == Row::Idle && RulesNumber(version.rules) > RulesNumber::FIRST {
         network.let_rest()?;
     }
     let network = &network;
