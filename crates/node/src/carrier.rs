@@ -85,6 +85,15 @@ pub struct Known {
     pub is_missed: bool,
 }
 
+impl Known {
+    /// Whether the beacon is to hear of the key that follows the committee of this epoch. Not if it has it, or a record has named it. And
+    /// not before it has the newest certificate of a shard that has stopped: if that is lost, the key is of no use, and the next
+    /// committee goes on from the certificate.
+    pub(crate) fn awaits_key(self, sitting: Epoch) -> bool {
+        !self.has_next_key && self.epoch <= sitting && !self.is_missed
+    }
+}
+
 /// How far a shard has used the certificates of another one that has stopped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Used {

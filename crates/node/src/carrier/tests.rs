@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
-use super::{Bundles, Errand, Home, Outcome, Place, Remote, STEP, Standing, Trouble};
+use super::{Bundles, Errand, Home, Known, Outcome, Place, Remote, STEP, Standing, Trouble};
 use crate::api::SubmitError;
 use crate::net::Calls;
 
@@ -270,4 +270,20 @@ async fn one_honest_validator_of_the_other_shard_is_enough() {
         .iter()
         .filter(|it| matches!(it, Outcome::Carried(carried) if carried.messages > 0));
     assert_eq!(carried.count(), 60);
+}
+
+#[test]
+fn a_key_that_was_made_does_not_keep_the_last_certificate_of_a_lost_shard_from_the_beacon() {
+    let known = |epoch, has_next_key, is_missed| Known {
+        epoch: Epoch(epoch),
+        height: Height(190),
+        has_next_key,
+        is_missed,
+    };
+    assert!(known(3, false, false).awaits_key(Epoch(3)));
+    assert!(!known(3, true, false).awaits_key(Epoch(3)));
+    // Lost before a record named the key, and after that, before the shard ordered the record.
+    assert!(!known(3, false, true).awaits_key(Epoch(3)));
+    assert!(!known(4, false, true).awaits_key(Epoch(3)));
+    assert!(!known(4, false, false).awaits_key(Epoch(3)));
 }

@@ -207,7 +207,7 @@ impl Home for Own {
 
     /// The newest certificate, unless the next committee has made its key: then what shows that.
     async fn word(&mut self, known: Known) -> Result<Option<(Height, Operation)>, Trouble> {
-        if !known.has_next_key {
+        if known.awaits_key(self.shared.committee.epoch()) {
             let next = read(&self.shared, |shared| Ok(succession(shared)?));
             let next = next.await.map_err(|error| Trouble::Home(error.into()))?;
             if let Some(next) = next {
