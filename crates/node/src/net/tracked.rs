@@ -42,6 +42,7 @@ pub(crate) struct Tracked {
     /// Until it has begun.
     beginning: Option<Beginning>,
     sent_away: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
+    cut: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
 }
 
 #[derive(Debug)]
@@ -65,6 +66,7 @@ impl Tracked {
                 time: Box::pin(sleep(HANDSHAKE_TIMEOUT)),
             }),
             sent_away: None,
+            cut: None,
         }
     }
 
@@ -72,6 +74,27 @@ impl Tracked {
     pub(crate) fn until(mut self, sent_away: CancellationToken) -> Self {
         self.sent_away = Some(Box::pin(sent_away.cancelled_owned()));
         self
+    }
+
+    /// Waits for the other side no more once `cut` is cancelled.
+    pub(super) fn cut_by(mut self, cut: CancellationToken) -> Self {
+        self.cut = Some(Box::pin(cut.cancelled_owned()));
+        self
+    }
+
+    /// What the stream does, but an error where it would wait though it is cut.
+    fn unless_cut<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        poll: impl FnOnce(Pin<&mut dyn Stream>, &mut Context<'_>) -> Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        match (poll(Pin::new(&mut *self.stream), context), &mut self.cut) {
+            (Poll::Pending, Some(cut)) => {
+                let cut = cut.as_mut().poll(context);
+                cut.map(|()| Err(io::ErrorKind::ConnectionAborted.into()))
+            }
+            (polled, _) => polled,
+        }
     }
 
     /// Whether nothing more is read from the other side.
@@ -103,7 +126,7 @@ impl AsyncRead for Tracked {
             return Poll::Ready(Ok(()));
         }
         let before = buffer.filled().len();
-        let read = Pin::new(&mut self.stream).poll_read(context, buffer);
+        let read = self.unless_cut(context, |stream, context| stream.poll_read(context, buffer));
         if let Some(beginning) = &mut self.beginning {
             let bytes = buffer.filled().len() - before;
             beginning.bytes_left = beginning.bytes_left.saturating_sub(bytes);
@@ -121,7 +144,7 @@ impl AsyncWrite for Tracked {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
+        self.unless_cut(context, |stream, context| stream.poll_write(context, bytes))
     }
 
     fn poll_write_vectored(
@@ -129,7 +152,9 @@ impl AsyncWrite for Tracked {
         context: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, slices)
+        self.unless_cut(context, |stream, context| {
+            stream.poll_write_vectored(context, slices)
+        })
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -137,10 +162,10 @@ impl AsyncWrite for Tracked {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
+        self.unless_cut(context, |stream, context| stream.poll_flush(context))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
+        self.unless_cut(context, |stream, context| stream.poll_shutdown(context))
     }
 }

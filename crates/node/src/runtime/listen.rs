@@ -26,7 +26,8 @@ use super::peers::Peer;
 use super::shared::Shared;
 use super::{threads, watch};
 use crate::api::{
-    ApiOptions, ConsensusApi, Health, SyncApi, serve_admin, serve_http, serve_public,
+    ApiOptions, ConsensusApi, Drain, Health, SyncApi, serve_admin, serve_http, serve_public,
+    until_drained,
 };
 use crate::metrics::text;
 use crate::net::{
@@ -197,8 +198,13 @@ pub(crate) fn serve_metrics(
             .accept_http1(true)
             .max_concurrent_streams(METRICS_STREAMS_MAX)
             .add_routes(router.into());
-        let served = serve_connections(router, readers.into_stream(), Box::pin(stop.cancelled()));
-        if let Err(error) = served.await {
+        let drain = Drain::default();
+        let shutdown = Box::pin(async {
+            stop.cancelled().await;
+            drain.start();
+        });
+        let server = serve_connections(router, readers.into_stream(), shutdown);
+        if let Err(error) = until_drained(server, &drain).await {
             tracing::error!(%error, "the metrics listener ended");
         }
     })
