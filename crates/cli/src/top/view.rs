@@ -92,8 +92,12 @@ fn table(network: &Network, width: usize) -> Vec<Line> {
         ("program", 8, Line::left),
         ("sees", size.max(4), Line::left),
     ];
-    let taken: usize = columns.iter().map(|(_, width, _)| width + 1).sum();
-    columns[2].1 += width.saturating_sub(taken - 1);
+    let taken = |columns: &[Column]| columns.iter().map(|of| of.1 + 1).sum::<usize>() - 1;
+    // Where not all fits the curve goes, and what is left over is for the state.
+    if taken(&columns) > width {
+        columns[6].1 = 0;
+    }
+    columns[2].1 += width.saturating_sub(taken(&columns));
     let line = |cells: Vec<Line>| {
         let cells = cells.into_iter().zip(&columns);
         let cells = cells.flat_map(|(cell, (_, width, fit))| [fit(cell, *width), Line::plain(" ")]);

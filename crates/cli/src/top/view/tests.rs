@@ -82,6 +82,8 @@ fn a_killed_validator_is_seen_by_whoever_watches() {
         assert!(row.contains(part), "{part} is missing in {row}");
     }
     line_with(&lines, "no warnings");
+    let narrow = shown(&network, at(10), 80, 24);
+    assert!(line_with(&narrow, "validator-2").ends_with("0.1.0    ●●·●"));
 
     network.tell(3, at(11), Err("cannot reach it: Connection refused".into()));
     network.tell(3, at(12), Err("cannot reach it: Connection refused".into()));
