@@ -234,7 +234,7 @@ impl Node {
         open_files::raise();
         let genesis = quorate_files::genesis_file::read(&config.genesis)
             .map_err(|error| NodeError::GenesisFile(Box::new(error)))?;
-        rival::check(&config.data_dir, how.only_one)?;
+        let had_rival = rival::check(&config.data_dir, how.only_one)?;
         let (mut committee, mut term) = present(&config.data_dir, &genesis)?;
         let own = secrets.identity.public();
         if !term::seats(&committee, &secrets)
@@ -313,8 +313,8 @@ impl Node {
             begun = term::enter(&committee, of, me, tables, wal, restored.head.as_ref())?;
         }
         restored = Archive::restore(&opened.tables)?;
-        // Whoever has run with this share, and not from this store, may have said what it does not know.
-        let lost = how.lost_disk || (ran && begun != Begun::Before);
+        // Whoever has run with this share, and not from this store, may have said what it does not know. So has a rival.
+        let lost = how.lost_disk || had_rival || (ran && begun != Begun::Before);
         if how.join || begun == Begun::Missing {
             let join = sync::Join {
                 me,

@@ -210,14 +210,15 @@ fn mark(data_dir: &Path, round: Round) -> Result<(), quorate_files::WriteError> 
     )
 }
 
-/// Refuses to start after two processes have signed, until the operator names the round to say that the other one is gone.
-pub(crate) fn check(data_dir: &Path, only_one: Option<Round>) -> Result<(), NodeError> {
+/// Refuses to start after two processes have signed, until the operator names the round to say that the other one is gone. Whether that
+/// was said just now.
+pub(crate) fn check(data_dir: &Path, only_one: Option<Round>) -> Result<bool, NodeError> {
     let path = data_dir.join(MARK);
     let text = match std::fs::read_to_string(&path) {
         Ok(text) => text,
         // A directory that cannot be is for the store to name.
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
-            return Ok(());
+            return Ok(false);
         }
         Err(error) => return Err(NodeError::system("mark of another process")(error)),
     };
@@ -226,7 +227,8 @@ pub(crate) fn check(data_dir: &Path, only_one: Option<Round>) -> Result<(), Node
     if only_one != Some(round) {
         return Err(RivalError::NotGone(round).into());
     }
-    std::fs::remove_file(&path).map_err(NodeError::system("mark of another process"))
+    std::fs::remove_file(&path).map_err(NodeError::system("mark of another process"))?;
+    Ok(true)
 }
 
 #[cfg(test)]
