@@ -9,6 +9,7 @@
 mod batch;
 mod known;
 mod multiples;
+mod weighted;
 
 use chacha20::ChaCha12Rng;
 use ed25519_zebra::{Signature as ZebraSignature, SigningKey, VerificationKey};

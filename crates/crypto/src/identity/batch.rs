@@ -17,14 +17,17 @@ use sha2::{Digest, Sha512};
 
 use super::known::{KnownKey, KnownKeys};
 use super::multiples::Multiples;
+use super::weighted::WeightedSum;
 
 /// A signature, read once whatever becomes of it.
 struct Claim {
     /// Position of its key among those of the batch.
     key: usize,
-    challenge: Scalar,
+    /// The hash, not reduced.
+    challenge: [u8; 64],
     nonce: EdwardsPoint,
-    response: Scalar,
+    /// Below the group's order.
+    response: [u8; 32],
 }
 
 /// Signatures to be verified together.
@@ -42,6 +45,8 @@ impl<'a> Batch<'a> {
         known: &'a KnownKeys,
     ) -> Self {
         let mut distinct: Vec<IdentityKey> = items.iter().map(|(key, ..)| *key).collect();
+        // Neighbours are often of one key.
+        distinct.dedup();
         distinct.sort_unstable();
         distinct.dedup();
         let keys = distinct.into_iter().map(|key| (key, known.read(&key)));
@@ -84,42 +89,40 @@ impl<'a> Batch<'a> {
         let Some((key, Some(known))) = self.keys.get(claim.key) else {
             return false;
         };
+        let for_key = -Scalar::from_bytes_mod_order_wide(&claim.challenge);
+        let for_base = Scalar::from_bytes_mod_order(claim.response);
         let sum = match self.known.table(key, known) {
-            Some(table) => Multiples::sum(&[
-                (Multiples::of_base(), claim.response),
-                (&table, -claim.challenge),
-            ]),
-            None => EdwardsPoint::vartime_double_scalar_mul_basepoint(
-                &-claim.challenge,
-                &known.point,
-                &claim.response,
-            ),
+            Some(table) => Multiples::sum(&[(Multiples::of_base(), for_base), (&table, for_key)]),
+            None => {
+                EdwardsPoint::vartime_double_scalar_mul_basepoint(&for_key, &known.point, &for_base)
+            }
         };
         (sum - claim.nonce).mul_by_cofactor().is_identity()
     }
 
     fn hold_together(&self, claims: &[&Claim], weights: &mut dyn Rng) -> bool {
         // Signatures under one key add to one coefficient.
-        let mut for_keys = vec![Scalar::ZERO; self.keys.len()];
-        let mut for_base = Scalar::ZERO;
+        let mut for_keys = vec![WeightedSum::default(); self.keys.len()];
+        let mut for_base = WeightedSum::default();
         let mut for_nonces = Vec::with_capacity(claims.len());
         for claim in claims {
             let mut weight = [0; 16];
             weights.fill_bytes(&mut weight);
-            let weight = Scalar::from(u128::from_le_bytes(weight));
-            for_keys[claim.key] += weight * claim.challenge;
-            for_base -= weight * claim.response;
-            for_nonces.push(weight);
+            let weight = u128::from_le_bytes(weight);
+            for_keys[claim.key].add(weight, &claim.challenge);
+            for_base.add(weight, &claim.response);
+            for_nonces.push(Scalar::from(weight));
         }
+        let for_base = -for_base.reduce();
         let keys = self.keys.iter().zip(&for_keys);
         let keys = keys.filter_map(|((_, known), factor)| {
-            let known = known.as_ref().filter(|_| *factor != Scalar::ZERO)?;
-            Some((factor, &known.point))
+            let known = known.as_ref().filter(|_| !factor.is_zero())?;
+            Some((factor.reduce(), &known.point))
         });
         let (factors, points): (Vec<_>, Vec<_>) = keys.unzip();
         let nonces = claims.iter().map(|claim| &claim.nonce);
         let sum = EdwardsPoint::vartime_multiscalar_mul(
-            once(&for_base).chain(factors).chain(&for_nonces),
+            once(&for_base).chain(&factors).chain(&for_nonces),
             once(&ED25519_BASEPOINT_POINT).chain(points).chain(nonces),
         );
         sum.mul_by_cofactor().is_identity()
@@ -136,7 +139,11 @@ impl Claim {
         signature: &IdentitySignature,
     ) -> Option<Self> {
         let (nonce, response) = signature.0.split_first_chunk::<32>()?;
-        let response = Scalar::from_canonical_bytes(response.try_into().ok()?);
+        let response: [u8; 32] = response.try_into().ok()?;
+        // The order is a little above 2^252.
+        if response[31] >= 0x10 && Scalar::from_canonical_bytes(response).is_none().into() {
+            return None;
+        }
         let hash = Sha512::new()
             .chain_update(nonce)
             .chain_update(key.0)
@@ -144,9 +151,9 @@ impl Claim {
             .chain_update(message);
         Some(Self {
             key: place,
-            challenge: Scalar::from_bytes_mod_order_wide(&hash.finalize().into()),
+            challenge: hash.finalize().into(),
             nonce: CompressedEdwardsY(*nonce).decompress()?,
-            response: Option::from(response)?,
+            response,
         })
     }
 }
