@@ -11,9 +11,9 @@ use std::sync::Arc;
 use quorate_crossing::{Crossing, Event, Sealed};
 use quorate_settlement::Market;
 use quorate_types::{
-    BlockId, Commit, Committee, CommitteeHash, Encode, Epoch, EpochRecordHash, Execution as Mode,
-    Genesis, Hash32, Header, HeaderHash, Height, MerkleProof, MerkleTree, Peaks, Receipt, Round,
-    StateKey, ValidatorIndex, blocks_root, merkle_root,
+    BlockId, Commit, Committee, CommitteeHash, Epoch, EpochRecordHash, Execution as Mode, Genesis,
+    Hash32, Header, HeaderHash, Height, MerkleProof, MerkleTree, Peaks, Receipt, Round, StateKey,
+    ValidatorIndex, blocks_root, merkle_root,
 };
 
 use self::genesis::{Engines, genesis_state};
@@ -388,7 +388,7 @@ impl Ledger {
             timestamp_ms: self.time_of(commit),
             transactions_total,
             blocks_root: blocks_root(commit.references()),
-            receipts_root: receipts_tree(receipts).root(),
+            receipts_root: MerkleTree::of_values(receipts).root(),
             outbox_root: outbox_root(state),
             state_root: state.root(),
             history_root: state.history().root(),
@@ -402,11 +402,7 @@ impl Ledger {
 /// end.
 #[must_use]
 pub fn receipt_proof(receipts: &[Receipt], index: usize) -> Option<MerkleProof> {
-    receipts_tree(receipts).proof(index)
-}
-
-fn receipts_tree(receipts: &[Receipt]) -> MerkleTree {
-    MerkleTree::new(receipts.iter().map(Encode::to_bytes))
+    MerkleTree::of_values(receipts).proof(index)
 }
 
 /// The root over what is said to other shards; that of no leaves if there are none.

@@ -1,8 +1,8 @@
 //! Decoding and verifying before a block's turn to be executed.
 
 use quorate_types::{
-    Block, BlockId, Body, ChainId, Decode, Execution as Mode, IdentityKey, RejectCode, RulesNumber,
-    SignedTransaction, TransactionId,
+    AccountId, Block, BlockId, Body, ChainId, Decode, Execution as Mode, IdentityKey, RejectCode,
+    RulesNumber, SignedTransaction, TransactionId,
 };
 
 use crate::duties::epochs::changes_of_peers;
@@ -288,10 +288,19 @@ fn signers<'a>(
     items: impl Iterator<Item = &'a mut Item>,
     snapshot: &Snapshot,
 ) -> (Vec<Claim<'a>>, Vec<&'a mut Option<Verdict>>) {
+    // Neighbours are often of one account, which is then looked up once.
+    let mut last: Option<(AccountId, IdentityKey)> = None;
     let known = items.flatten().filter_map(|formed| {
         // What nobody has looked into does not count.
         formed.content.as_ref()?;
-        let owner = signer_of(snapshot, &formed.signed)?;
+        let account = formed.signed.transaction.body.signer()?;
+        let owner = match last {
+            Some((before, owner)) if before == account => owner,
+            _ => signer_of(snapshot, &formed.signed)?,
+        };
+        // An account that is to be created may never be there.
+        let is_there = !matches!(formed.signed.transaction.body, Body::CreateAccount { .. });
+        last = is_there.then_some((account, owner));
         Some(((&formed.signed, owner), &mut formed.verified))
     });
     known.unzip()

@@ -3,13 +3,11 @@
 mod accounts;
 mod shards;
 
-use std::collections::BTreeMap;
-
 use quorate_crossing::{Crossing, Event};
 use quorate_types::limits::LANES_MAX;
 use quorate_types::{
-    Account, AccountId, AssetId, AssetInfo, Body, Delta, Epoch, Height, Outcome, Predecessor,
-    Receipt, RejectCode, Round, RulesNumber, StateKey, Transaction,
+    Account, AccountId, AssetInfo, Body, Delta, Epoch, Height, Outcome, Predecessor, Receipt,
+    RejectCode, Round, RulesNumber, StateKey, Transaction,
 };
 
 use crate::error::LedgerError;
@@ -45,12 +43,14 @@ pub(crate) struct Finished {
     pub(crate) events: Vec<Event>,
 }
 
-/// What a transfer changes, and the balances that gives.
-#[derive(Default)]
+/// What a transfer changes, and the balance that each change gives.
 struct Plan {
     deltas: Vec<Delta>,
-    balances: Vec<(AccountId, AssetId, u128)>,
+    balances: [u128; CHANGES],
 }
+
+/// Changes of balances by a transfer: the amount goes and comes, and the fee goes.
+const CHANGES: usize = 3;
 
 impl<'a> Working<'a> {
     /// `rules` is the number of those that the commit is executed by.
@@ -72,11 +72,10 @@ impl<'a> Working<'a> {
         }
     }
 
-    /// Executes the transactions of one block.
-    pub(crate) fn execute(&mut self, block: &[Item]) -> Vec<Receipt> {
+    /// Executes the transactions of one block, and adds their receipts.
+    pub(crate) fn execute(&mut self, block: &[Item], receipts: &mut Vec<Receipt>) {
         let mut conduct = Conduct::new(self.rules_number);
-        let receipts = block.iter().map(|item| self.receipt(item, &mut conduct));
-        receipts.collect()
+        receipts.extend(block.iter().map(|item| self.receipt(item, &mut conduct)));
     }
 
     fn receipt(&mut self, item: &Item, conduct: &mut Conduct) -> Receipt {
@@ -278,9 +277,9 @@ impl<'a> Working<'a> {
         if let Some(account) = opened.clone() {
             self.accounts.open(account.id(), account);
         }
-        for (account, asset, balance) in balances {
-            if let Some(account) = self.accounts.get(&account) {
-                set(&mut account.free, asset, balance);
+        for (delta, balance) in deltas.iter().zip(balances) {
+            if let Some(account) = self.accounts.get(&delta.account) {
+                set(&mut account.free, delta.asset, balance);
             }
         }
         let Some(account) = opened else {
@@ -333,30 +332,35 @@ impl<'a> Working<'a> {
         }
         let fee_asset = self.rules.fee_asset();
         let moved = as_change(amount)?;
-        let mut changes = BTreeMap::<(AccountId, AssetId), i128>::new();
+        let mut deltas = Vec::<Delta>::with_capacity(CHANGES);
         for (account, asset, change) in [
             (from, asset, moved.checked_neg()),
             (to, asset, Some(moved)),
             (from, fee_asset, as_change(fee)?.checked_neg()),
         ] {
-            let sum = changes.entry((account, asset)).or_insert(0);
             let change = change.ok_or(RejectCode::Overflow)?;
-            *sum = sum.checked_add(change).ok_or(RejectCode::Overflow)?;
-        }
-        let mut plan = Plan::default();
-        for ((id, asset), change) in changes.into_iter().filter(|(_, change)| *change != 0) {
-            let account = self.accounts.look(&id);
-            let free = account.map_or(0, |account| account.free_of(asset));
-            let balance = free.checked_add_signed(change);
-            let balance = balance.ok_or(RejectCode::Overflow)?;
-            plan.balances.push((id, asset, balance));
-            plan.deltas.push(Delta {
-                account: id,
+            let delta = Delta {
+                account,
                 asset,
                 change,
-            });
+            };
+            match deltas.binary_search_by_key(&(account, asset), |it| (it.account, it.asset)) {
+                Ok(place) => {
+                    let sum = &mut deltas[place].change;
+                    *sum = sum.checked_add(change).ok_or(RejectCode::Overflow)?;
+                }
+                Err(place) => deltas.insert(place, delta),
+            }
         }
-        Ok(plan)
+        deltas.retain(|delta| delta.change != 0);
+        let mut balances = [0; CHANGES];
+        for (delta, balance) in deltas.iter().zip(&mut balances) {
+            let account = self.accounts.look(&delta.account);
+            let free = account.map_or(0, |account| account.free_of(delta.asset));
+            let after = free.checked_add_signed(delta.change);
+            *balance = after.ok_or(RejectCode::Overflow)?;
+        }
+        Ok(Plan { deltas, balances })
     }
 
     /// Takes a fee from an account if it covers it, and says whether.

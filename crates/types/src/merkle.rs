@@ -44,6 +44,20 @@ impl MerkleTree {
         Self { leaves }
     }
 
+    /// Hashes the encodings of values.
+    #[must_use]
+    pub fn of_values<T: Encode>(values: &[T]) -> Self {
+        let mut bytes = Vec::new();
+        let leaves = values.iter().map(|value| {
+            bytes.clear();
+            value.encode(&mut bytes);
+            leaf_node(&bytes)
+        });
+        Self {
+            leaves: leaves.collect(),
+        }
+    }
+
     /// The root.
     #[must_use]
     pub fn root(&self) -> Hash32 {

@@ -57,10 +57,12 @@ impl Ledger {
     ) -> Result<Executed, LedgerError> {
         let mut working = Working::new(&self.state, crossing, commit.leader.round, rules);
         working.enter(epoch)?;
-        let mut receipts = Vec::new();
+        let counts = commit.blocks.iter().map(|block| block.transaction_count());
+        let counts = counts.map(|count| usize::try_from(count).unwrap_or(0));
+        let mut receipts = Vec::with_capacity(counts.sum());
         for payload in self.payloads(commit, prepared) {
             if let Payload::Transactions(items) = payload {
-                receipts.extend(working.execute(&items));
+                working.execute(&items, &mut receipts);
             }
         }
         if is_last && work::is_paid(&self.state) {

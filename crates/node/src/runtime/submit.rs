@@ -192,26 +192,25 @@ impl Shared {
     }
 
     fn submit_signed(&self, transactions: Vec<Bytes>) -> Vec<Result<Accepted, SubmitError>> {
-        let decoded: Vec<_> = transactions
-            .iter()
-            .map(|bytes| SignedTransaction::from_bytes(bytes))
-            .collect();
+        let mut decoded = Vec::with_capacity(transactions.len());
+        // `None` for bytes that are no transaction.
+        let ids = transactions.iter().map(|bytes| {
+            decoded.push(SignedTransaction::from_bytes(bytes).ok()?);
+            decoded.last().map(SignedTransaction::id)
+        });
+        let ids: Vec<_> = ids.collect();
         let snapshot = self.archive.latest_snapshot();
-        let good = decoded
-            .iter()
-            .filter_map(|decoded| decoded.as_ref().ok().cloned())
-            .collect();
-        let mut authenticated = Authenticated::batch(good, &snapshot).into_iter();
-        let mut verdicts = Vec::with_capacity(decoded.len());
-        let mut admitted = Vec::new();
+        let mut authenticated = Authenticated::batch(decoded, &snapshot).into_iter();
+        let mut verdicts = Vec::with_capacity(ids.len());
+        let mut admitted = Vec::with_capacity(ids.len());
         {
             let round = self.newest_round();
             let mut admission = self
                 .admission
                 .lock()
                 .expect("no thread panics while it holds the admission");
-            for (decoded, bytes) in decoded.iter().zip(transactions) {
-                let Ok(signed) = decoded else {
+            for (id, bytes) in ids.iter().zip(transactions) {
+                let Some(id) = *id else {
                     verdicts.push(Err(SubmitError::Rejected(RejectCode::BadEncoding)));
                     continue;
                 };
@@ -231,10 +230,10 @@ impl Shared {
                         continue;
                     }
                 }
-                verdicts.push(Ok(signed.id().into()));
+                verdicts.push(Ok(id.into()));
             }
         }
-        self.accept_executed(&decoded, &mut verdicts);
+        self.accept_executed(&ids, &mut verdicts);
         let (places, bytes): (Vec<_>, Vec<_>) = admitted.into_iter().unzip();
         for (place, pushed) in places.into_iter().zip(self.push(bytes)) {
             if let (Err(error), Ok(Accepted { id, .. })) = (pushed, &verdicts[place]) {
@@ -252,19 +251,19 @@ impl Shared {
     /// A transaction that was executed before is not out of sequence but done: submitting it again is harmless.
     fn accept_executed(
         &self,
-        decoded: &[Result<SignedTransaction, quorate_types::CodecError>],
+        ids: &[Option<TransactionId>],
         verdicts: &mut [Result<Accepted, SubmitError>],
     ) {
-        for (decoded, verdict) in decoded.iter().zip(verdicts) {
+        for (id, verdict) in ids.iter().zip(verdicts) {
             if let (
-                Ok(signed),
+                Some(id),
                 Err(SubmitError::Rejected(
                     RejectCode::BadSequence | RejectCode::AccountExists | RejectCode::BundleStale,
                 )),
-            ) = (decoded, &*verdict)
-                && matches!(self.archive.outcome(&signed.id()), Ok(Some(_)))
+            ) = (*id, &*verdict)
+                && matches!(self.archive.outcome(&id), Ok(Some(_)))
             {
-                *verdict = Ok(signed.id().into());
+                *verdict = Ok(id.into());
             }
         }
     }
