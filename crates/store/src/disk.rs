@@ -182,6 +182,9 @@ pub trait DiskFile: Clone + Send + Sync + std::fmt::Debug + 'static {
     /// # Errors
     /// After an error the content since the last success may be lost even if a later call succeeds: do not go on.
     fn sync(&self) -> Result<(), DiskError>;
+
+    /// Advises that the content, which is durable, will not be read soon. It reads as before.
+    fn set_aside(&self) {}
 }
 
 /// Rejects names that would leave the directory.

@@ -168,4 +168,10 @@ impl DiskFile for OsFile {
     fn sync(&self) -> Result<(), DiskError> {
         Ok(self.0.sync_data()?)
     }
+
+    #[cfg(target_os = "linux")]
+    fn set_aside(&self) {
+        // A file system that takes no advice keeps the pages, and nothing else changes.
+        let _ = rustix::fs::fadvise(&*self.0, 0, None, rustix::fs::Advice::DontNeed);
+    }
 }
