@@ -40,8 +40,8 @@ struct State {
     checked: u64,
     /// Is in own blocks.
     proposed: u64,
-    /// What was executed lately, the less the longer ago; nothing before the first time.
-    executed: Option<u64>,
+    /// What was executed lately, the less the longer ago.
+    executed: u64,
     /// When that was so much.
     at: Timestamp,
     /// How long a transaction takes to be executed if it meets no queue, in microseconds.
@@ -113,8 +113,7 @@ impl Backlog {
         let mut state = self.state();
         state.note_way(now, now.micros_since(arrived).min(WAY_MOST));
         state.proposed -= weight;
-        let before = state.executed_at(now).unwrap_or_default();
-        (state.executed, state.at) = (Some(before + weight), now);
+        (state.executed, state.at) = (state.executed_at(now) + weight, now);
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -137,8 +136,7 @@ impl State {
     }
 
     /// What was executed lately, as of now.
-    fn executed_at(&self, now: Timestamp) -> Option<u64> {
-        let executed = self.executed?;
+    fn executed_at(&self, now: Timestamp) -> u64 {
         let past = now.micros_since(self.at).min(MEMORY * 20);
         #[expect(
             clippy::cast_precision_loss,
@@ -146,23 +144,22 @@ impl State {
             clippy::cast_sign_loss,
             reason = "an estimate of something positive"
         )]
-        let left = (executed as f64 * (-(past as f64) / MEMORY as f64).exp()) as u64;
-        Some(left)
+        let left = (self.executed as f64 * (-(past as f64) / MEMORY as f64).exp()) as u64;
+        left
     }
 
     /// How much may wait.
     fn most(&self, now: Timestamp) -> u64 {
-        let executed = self.executed_at(now);
         let wait = QUEUED_MOST + 2 * self.way.unwrap_or_default();
-        executed.map_or(u64::MAX, |executed| {
-            (executed.saturating_mul(wait) / MEMORY).max(ALWAYS)
-        })
+        (self.executed_at(now).saturating_mul(wait) / MEMORY).max(ALWAYS)
     }
 
-    /// Whoever comes back when half of it is done finds room.
+    /// Whoever comes back when an eighth of it is done finds room. Much later the pool would be dry, since most of what waits is in
+    /// blocks, and the rate that this goes by would fall.
     fn busy(&self, now: Timestamp, waiting: u64) -> Busy {
-        let executed = self.executed_at(now).unwrap_or_default().max(1);
-        let excess = waiting.saturating_sub(self.most(now) / 2);
+        // An idle chain does not show what it can do.
+        let executed = self.executed_at(now).max(ALWAYS);
+        let excess = waiting.saturating_sub(self.most(now) / 8 * 7);
         let micros = excess.saturating_mul(MEMORY) / executed;
         let (least, most) = RETRY;
         Busy {
@@ -228,8 +225,8 @@ mod tests {
         );
         let retry = refused.expect("the rest is refused").retry.as_millis();
         assert!(
-            (280..=320).contains(&retry),
-            "half of it is done then: {retry}"
+            (70..=80).contains(&retry),
+            "an eighth of it is done then: {retry}"
         );
         // Whatever waits counts, wherever it does.
         backlog.propose(200_000);
@@ -264,13 +261,15 @@ mod tests {
 
     #[test]
     fn an_idle_chain_takes_what_comes_at_once_and_a_slow_one_some() {
-        let new = Backlog::default();
-        assert_eq!(admitted(&new, 0, 1 << 40, 5_000), (5_000, None));
-        let backlog = busy(150_000);
-        let later = 60_000_000;
-        assert_eq!(admitted(&backlog, later, 0, 5_000), (5_000, None));
-        let (count, refused) = admitted(&backlog, later, 1, 5_000);
-        assert_eq!(count, 511);
-        assert_eq!(refused.map(|busy| busy.retry), Some(RETRY.1));
+        // One that has just started too: its first queue would count as the way to a commit.
+        for backlog in [Backlog::default(), busy(150_000)] {
+            let later = 60_000_000;
+            assert_eq!(admitted(&backlog, later, 0, 5_000), (5_000, None));
+            let (count, refused) = admitted(&backlog, later, 1, 5_000);
+            assert_eq!(count, 511);
+            assert_eq!(refused.map(|busy| busy.retry.as_millis()), Some(61));
+            let (_, refused) = admitted(&backlog, later, 1 << 40, 1);
+            assert_eq!(refused.map(|busy| busy.retry), Some(RETRY.1));
+        }
     }
 }
