@@ -207,6 +207,27 @@ impl Tables {
         self.snapshot()?.range(table, range, limit)
     }
 
+    /// Visits all entries, ascending, with few in memory at a time. Commits meanwhile may change those that are still to come.
+    ///
+    /// # Errors
+    /// The visitor's first, or one of [`Tables::range`].
+    pub fn each<E: From<TablesError>>(
+        &self,
+        table: Table,
+        mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let mut after: Option<Vec<u8>> = None;
+        loop {
+            let from = after.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
+            let mut page = self.range(table, (from, Bound::Unbounded), row::PAGE)?;
+            page.iter().try_for_each(|(key, value)| visit(key, value))?;
+            match page.pop() {
+                Some((key, _)) => after = Some(key),
+                None => return Ok(()),
+            }
+        }
+    }
+
     /// The entry with the greatest key.
     ///
     /// # Errors

@@ -289,10 +289,12 @@ fn outcome(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus, Vie
     let mut found = shared.archive.outcome(id)?;
     if found.is_none() {
         // It may be executed right now, and be neither pending nor stored for a moment.
-        let _turn = shared.turn();
+        let turn = shared.turn();
         if shared.is_pending(id) {
             return Ok(TransactionStatus::Pending);
         }
+        // Execution does not wait for the disk on a client's behalf.
+        drop(turn);
         found = shared.archive.outcome(id)?;
     }
     let Some((height, index)) = found else {

@@ -6,6 +6,8 @@
 //! join there.
 
 pub(crate) mod history;
+pub(crate) mod outcomes;
+mod receipts;
 pub(crate) mod stored;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -18,18 +20,18 @@ use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::Position;
 use quorate_sync::CommitRecord;
 use quorate_types::{
-    Certificate, Decode, Encode, Header, Height, Peaks, Receipt, Signature, StateKey, TransactionId,
+    Certificate, Decode, Encode, Header, Height, Peaks, Signature, StateKey, TransactionId,
 };
 
 use self::history::{put_completed, put_peaks};
+use self::receipts::Receipts;
 use self::stored::{
-    BELOW, CERTIFICATES, CHECKPOINT, HEADERS, HISTORY, LOWEST, OUTCOMES, PLACE, Place, RECEIPTS,
-    REPLAY_FROM, STATE, Standing, certified_prefix, decode_receipts, encode_receipts, put_below,
-    put_tail, stored_below, stored_certificate, stored_header, stored_history, stored_lowest,
-    stored_signature, stored_tail,
+    BELOW, CERTIFICATES, CHECKPOINT, HEADERS, HISTORY, LOWEST, PLACE, Place, RECEIPTS, REPLAY_FROM,
+    STATE, Standing, certified_prefix, put_below, put_tail, stored_below, stored_certificate,
+    stored_header, stored_history, stored_lowest, stored_signature, stored_tail,
 };
 use super::error::NodeError;
-use super::pruning::{Floor, RECEIPT_HEIGHTS_AT_ONCE};
+use super::pruning::Floor;
 pub(crate) use stored::put_certificate;
 
 /// How many heights below the certified one keep a snapshot of the state, for reads with proofs under a slightly older
@@ -40,7 +42,7 @@ const SNAPSHOTS_KEPT: u64 = 256;
 #[derive(Clone)]
 pub(crate) struct Executed {
     pub(crate) header: Header,
-    pub(crate) receipts: Arc<Vec<Receipt>>,
+    receipts: Arc<Receipts>,
     pub(crate) signature: Option<Signature>,
 }
 
@@ -110,6 +112,8 @@ pub(crate) struct ArchiveBatch {
     pub(crate) replay_from: Option<Position>,
     /// Heights whose certificates are in the batch.
     signed: BTreeSet<Height>,
+    /// Not in the batch yet: where they go depends on what the tables hold when it is committed.
+    outcomes: Vec<outcomes::Entry>,
 }
 
 impl ArchiveBatch {
@@ -120,7 +124,16 @@ impl ArchiveBatch {
             up_to: checkpoint,
             replay_from: None,
             signed: BTreeSet::new(),
+            outcomes: Vec::new(),
         }
+    }
+
+    /// Commits it, with its outcomes. No two threads do so at once.
+    pub(crate) fn commit(&mut self, tables: &Tables) -> Result<(), NodeError> {
+        let entries = std::mem::take(&mut self.outcomes);
+        let lowest = Floor::dropped(tables)?;
+        outcomes::put(tables, &mut self.batch, entries, lowest)?;
+        Ok(tables.commit(&self.batch)?)
     }
 }
 
@@ -206,6 +219,7 @@ impl Archive {
 
     /// A height was executed.
     pub(crate) fn push(&self, execution: Execution) {
+        let receipts = Arc::new(Receipts::new(&execution.receipts));
         let mut recent = self
             .recent
             .write()
@@ -225,8 +239,8 @@ impl Archive {
                 .and_modify(|earlier| *earlier = earlier.better(place))
                 .or_insert(place);
         }
-        for (key, value) in &execution.changes {
-            recent.changes.insert(key.to_bytes(), Some(value.clone()));
+        for (key, value) in execution.changes {
+            recent.changes.insert(key.to_bytes(), Some(value));
         }
         for key in &execution.removed {
             recent.changes.insert(key.to_bytes(), None);
@@ -234,7 +248,7 @@ impl Archive {
         recent.snapshots.insert(height, execution.snapshot);
         let executed = Executed {
             header: execution.header,
-            receipts: Arc::new(execution.receipts),
+            receipts,
             signature: None,
         };
         recent.executed.insert(height, executed);
@@ -274,23 +288,11 @@ impl Archive {
         for (height, executed) in recent.executed.range(..=checkpoint.height) {
             let key = height.0.to_be_bytes();
             batch.put(HEADERS, key, executed.header.to_bytes());
-            batch.put(RECEIPTS, key, encode_receipts(&executed.receipts));
+            batch.put(RECEIPTS, key, executed.receipts.encoded.as_slice());
         }
         let executed = recent.executed.range(..=checkpoint.height);
         let headers = executed.map(|(_, executed)| &executed.header);
         put_completed(&self.tables, &mut batch, headers)?;
-        // In order, so that one after another goes to the same page of the table.
-        let mut outcomes: Vec<_> = recent.outcomes.iter().collect();
-        outcomes.sort_unstable_by_key(|(transaction, _)| **transaction);
-        for (transaction, place) in outcomes {
-            let counts = place.standing == Standing::Applied
-                || self
-                    .stored_place(transaction)?
-                    .is_none_or(|stored| stored.better(*place) == *place);
-            if counts {
-                batch.put(OUTCOMES, transaction.0, place.to_bytes());
-            }
-        }
         for (key, value) in std::mem::take(&mut recent.changes) {
             match value {
                 Some(value) => batch.put(STATE, key, value),
@@ -305,11 +307,15 @@ impl Archive {
         if let Some(position) = replay_from {
             put_replay_from(&mut batch, position);
         }
+        let entries = recent.outcomes.iter();
         Ok(ArchiveBatch {
             batch,
             up_to: checkpoint.height,
             replay_from,
             signed: BTreeSet::new(),
+            outcomes: entries
+                .map(|(id, place)| outcomes::entry(id, *place))
+                .collect(),
         })
     }
 
@@ -327,54 +333,6 @@ impl Archive {
                 .put(CERTIFICATES, height.0.to_be_bytes(), signature.0);
             written.signed.insert(height);
         }
-    }
-
-    /// Adds to the batch that receipts are dropped, and outcomes that stand there, but for the `keep` newest heights; none
-    /// if that is 0. Answers the lowest height that stays, if it has moved.
-    pub(crate) fn prune_receipts(
-        &self,
-        keep: u64,
-        written: &mut ArchiveBatch,
-    ) -> Result<Option<Height>, NodeError> {
-        let (from, unwritten) = {
-            let recent = self.read();
-            let unwritten = recent.executed.keys().next().copied();
-            (recent.lowest_receipts, unwritten)
-        };
-        let until = (written.up_to.0 + 1).saturating_sub(keep);
-        let until = until.min(from.0.saturating_add(RECEIPT_HEIGHTS_AT_ONCE));
-        // What this batch writes itself goes with a later one.
-        let until = until.min(unwritten.map_or(u64::MAX, |height| height.0));
-        if keep == 0 || until <= from.0 {
-            return Ok(None);
-        }
-        let mut batch = Batch::new();
-        for height in (from.0..until).map(Height) {
-            let receipts = self.receipts(height)?.unwrap_or_default();
-            for receipt in receipts.iter() {
-                // The same transaction may have another outcome that counts, and stays.
-                let place = self.stored_place(&receipt.transaction)?;
-                if place.is_some_and(|place| place.height == height) {
-                    batch.delete(OUTCOMES, receipt.transaction.0);
-                }
-            }
-        }
-        batch.delete_below(RECEIPTS, until.to_be_bytes());
-        Floor::put_receipts(&mut batch, Height(until));
-        // First, for the batch may note a newer outcome of a transaction whose old one goes.
-        batch.append(std::mem::take(&mut written.batch));
-        written.batch = batch;
-        let mut recent = self
-            .recent
-            .write()
-            .expect("no thread panics while it holds the archive");
-        recent.lowest_receipts = Height(until);
-        Ok(Some(Height(until)))
-    }
-
-    /// The lowest height whose receipts are kept; 1 if none were pruned.
-    pub(crate) fn lowest_receipts(&self) -> Height {
-        self.read().lowest_receipts
     }
 
     /// The batch is in the tables: its heights need no memory any more.
@@ -575,41 +533,6 @@ impl Archive {
         Ok(header
             .zip(signature)
             .map(|(header, signature)| Certificate { header, signature }))
-    }
-
-    /// Receipts of `height`, in order.
-    pub(crate) fn receipts(&self, height: Height) -> Result<Option<Arc<Vec<Receipt>>>, NodeError> {
-        if let Some(executed) = self.read().executed.get(&height) {
-            return Ok(Some(executed.receipts.clone()));
-        }
-        self.tables
-            .get(RECEIPTS, &height.0.to_be_bytes())?
-            .map(|bytes| decode_receipts(&bytes).map(Arc::new))
-            .transpose()
-            .map_err(NodeError::stored("receipts"))
-    }
-
-    /// Where a transaction's outcome stands: its height, and its position among the height's receipts. Of several
-    /// outcomes the one that counts: that it was executed, if it was.
-    pub(crate) fn outcome(
-        &self,
-        transaction: &TransactionId,
-    ) -> Result<Option<(Height, u32)>, NodeError> {
-        // Memory first: what leaves it is in the tables by then.
-        let recent = self.read().outcomes.get(transaction).copied();
-        let stored = self.stored_place(transaction)?;
-        let place = match (stored, recent) {
-            (Some(stored), Some(recent)) => Some(stored.better(recent)),
-            (stored, recent) => stored.or(recent),
-        };
-        Ok(place.map(|place| (place.height, place.index)))
-    }
-
-    fn stored_place(&self, transaction: &TransactionId) -> Result<Option<Place>, NodeError> {
-        let stored = self.tables.get(OUTCOMES, &transaction.0)?;
-        stored
-            .map(|bytes| Place::from_bytes(&bytes).ok_or(NodeError::StoredOutcome))
-            .transpose()
     }
 
     /// The state at `height`, if it is among the recent ones.

@@ -319,7 +319,7 @@ fn commit(item: &mut TablesItem, shared: &Shared) -> Result<(), NodeError> {
     let lowest = shared.archive.prune_receipts(receipts, &mut item.batch)?;
     let randomness = shared.randomness.as_ref();
     let rounds = randomness.map(|it| (it, it.put(&mut item.batch.batch)));
-    shared.tables.commit(&item.batch.batch)?;
+    item.batch.commit(&shared.tables)?;
     if let Some((randomness, last)) = rounds {
         randomness.written(last);
     }

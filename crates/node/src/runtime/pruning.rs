@@ -18,6 +18,9 @@ const PRUNED: Table = Table("pruned");
 const ROUND: &[u8] = b"round";
 /// Key in [`PRUNED`] of the lowest height (big-endian) whose receipts are kept.
 const RECEIPTS: &[u8] = b"receipts";
+/// Key in [`PRUNED`] of the height (big-endian) below which no receipts are left. Between it and [`RECEIPTS`] lies a gap that state sync
+/// left, and those from before the gap.
+const DROPPED: &[u8] = b"dropped";
 /// Key in [`PRUNED`] of the number (big-endian) of the first segment of the log that is kept.
 const SEGMENT: &[u8] = b"segment";
 
@@ -39,13 +42,7 @@ pub(crate) struct Floor {
 impl Floor {
     /// As the last transaction left it.
     pub(crate) fn restore(tables: &Tables) -> Result<Self, NodeError> {
-        let number = |key| -> Result<Option<u64>, NodeError> {
-            let stored = tables.get(PRUNED, key)?;
-            stored
-                .map(|bytes| bytes.try_into().map(u64::from_be_bytes))
-                .transpose()
-                .map_err(|_| NodeError::StoredFloor)
-        };
+        let number = |key| number(tables, key);
         Ok(Self {
             round: Round(number(ROUND)?.unwrap_or(1)),
             receipts: Height(number(RECEIPTS)?.unwrap_or(1)),
@@ -53,16 +50,22 @@ impl Floor {
         })
     }
 
+    /// The height below which [`Floor::put_receipts`] has left no receipts, and so no outcome counts.
+    pub(crate) fn dropped(tables: &Tables) -> Result<Height, NodeError> {
+        Ok(Height(number(tables, DROPPED)?.unwrap_or(0)))
+    }
+
     /// Notes that the node joined at a point: it holds no blocks below the point's garbage-collection round, and no
     /// receipts of its height or below.
     pub(crate) fn put_joined(batch: &mut Batch, gc_round: Round, height: Height) {
         batch.put(PRUNED, ROUND, gc_round.0.to_be_bytes());
-        Self::put_receipts(batch, height.next());
+        batch.put(PRUNED, RECEIPTS, height.next().0.to_be_bytes());
     }
 
     /// Notes that receipts below a height are dropped.
     pub(crate) fn put_receipts(batch: &mut Batch, lowest: Height) {
         batch.put(PRUNED, RECEIPTS, lowest.0.to_be_bytes());
+        batch.put(PRUNED, DROPPED, lowest.0.to_be_bytes());
     }
 
     /// Notes that the log is cut.
@@ -70,6 +73,12 @@ impl Floor {
         batch.put(PRUNED, ROUND, cut.round.0.to_be_bytes());
         batch.put(PRUNED, SEGMENT, cut.segment.to_be_bytes());
     }
+}
+
+fn number(tables: &Tables, key: &[u8]) -> Result<Option<u64>, NodeError> {
+    let stored = tables.get(PRUNED, key)?;
+    let number = stored.map(|bytes| bytes.try_into().map(u64::from_be_bytes));
+    number.transpose().map_err(|_| NodeError::StoredFloor)
 }
 
 /// Where the log is cut.

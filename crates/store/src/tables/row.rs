@@ -11,8 +11,8 @@ use super::{META, META_FORMAT, TABLES_FORMAT_VERSION, Table, TablesError, begin}
 
 /// Bytes of a checksum, little-endian.
 const SUM_BYTES: usize = 4;
-/// Rows that are read at once while all of them get their checksums.
-const PAGE: usize = 1_024;
+/// Rows that are read at once by what goes through all.
+pub(super) const PAGE: usize = 1_024;
 
 /// The key of a damaged row, as far as it is told: its length and its first eight bytes.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -13,7 +13,6 @@ pub(crate) const PLACE: Table = Table("place");
 pub(crate) const HEADERS: Table = Table("headers");
 pub(crate) const CERTIFICATES: Table = Table("certificates");
 pub(crate) const RECEIPTS: Table = Table("receipts");
-pub(crate) const OUTCOMES: Table = Table("outcomes");
 pub(crate) const STATE: Table = Table("state");
 
 /// Key in [`PLACE`] of the last checkpoint of agreement.
@@ -34,6 +33,8 @@ pub(crate) const BELOW: &[u8] = b"below";
 
 /// Most receipts that one height's stored list is read back with: as many as its blocks may hold.
 const RECEIPTS_MAX: u32 = u32::MAX;
+/// Most bytes that are set aside for a receipt before its length is known.
+const RECEIPT_BYTES_USUAL: usize = 256;
 
 /// Where a transaction stands, and what that says of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +71,9 @@ impl Standing {
 }
 
 impl Place {
+    /// Length of its encoding.
+    pub(crate) const BYTES: usize = 13;
+
     /// The place that counts: the later one, unless it says less.
     pub(crate) fn better(self, later: Self) -> Self {
         if later.standing >= self.standing {
@@ -79,14 +83,15 @@ impl Place {
         }
     }
 
-    pub(crate) fn to_bytes(self) -> Vec<u8> {
-        let mut bytes = self.height.0.to_be_bytes().to_vec();
-        bytes.extend_from_slice(&self.index.to_be_bytes());
-        bytes.push(match self.standing {
+    pub(crate) fn to_bytes(self) -> [u8; Self::BYTES] {
+        let mut bytes = [0; Self::BYTES];
+        bytes[..8].copy_from_slice(&self.height.0.to_be_bytes());
+        bytes[8..12].copy_from_slice(&self.index.to_be_bytes());
+        bytes[12] = match self.standing {
             Standing::Replay => 0,
             Standing::Rejected => 1,
             Standing::Applied => 2,
-        });
+        };
         bytes
     }
 
@@ -227,9 +232,13 @@ pub(crate) fn certified_prefix(tables: &Tables, limit: Height) -> Result<Height,
 pub(crate) fn encode_receipts(receipts: &[Receipt]) -> Vec<u8> {
     let count = u32::try_from(receipts.len()).expect("a commit has far fewer transactions");
     let mut bytes = count.to_bytes();
+    // Most are as long as their neighbours.
+    let first = receipts.first().map_or(0, |first| first.to_bytes().len());
+    bytes.reserve_exact(first.min(RECEIPT_BYTES_USUAL) * receipts.len());
     for receipt in receipts {
         receipt.encode(&mut bytes);
     }
+    bytes.shrink_to_fit();
     bytes
 }
 

@@ -9,7 +9,7 @@ use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::Position;
 use quorate_types::{Genesis, GenesisError, Height, Round};
 
-use super::super::archive::{Archive, ArchiveBatch};
+use super::super::archive::{Archive, ArchiveBatch, outcomes};
 use super::super::blocks::BlockIndex;
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
@@ -128,11 +128,13 @@ fn prune_tables(
         let Some(lowest) = archive.prune_receipts(keep.receipt_heights, &mut batch)? else {
             break;
         };
-        tables.commit(&batch.batch)?;
+        batch.commit(tables)?;
         freed.receipt_heights += lowest.0 - freed.lowest_receipts.0;
         freed.lowest_receipts = lowest;
         progress("receipts", lowest.0, target);
     }
+    progress("outcomes", 0, 1);
+    outcomes::sweep(tables, Floor::dropped(tables)?)?;
     if restored.certified < checkpoint.height {
         // Others may need what is not final.
         return Ok(0);

@@ -1,11 +1,9 @@
 //! Everything in a data directory against the genesis file's group key.
 
-use std::ops::Bound;
-
 use bytes::Bytes;
 use quorate_ledger::Ledger;
 use quorate_store::disk::{Disk, DiskFile, OsDisk};
-use quorate_store::tables::{Table, Tables};
+use quorate_store::tables::Tables;
 use quorate_store::wal::{self, Position, Recovered, WalError, WalReader};
 use quorate_sync::CommitRecord;
 use quorate_types::{
@@ -15,17 +13,17 @@ use quorate_types::{
 use quorate_validator::Logged;
 
 use super::super::archive::stored::{
-    OUTCOMES, Place, RECEIPTS, decode_receipts, stored_below, stored_certificate, stored_header,
+    Place, RECEIPTS, decode_receipts, stored_below, stored_certificate, stored_header,
 };
-use super::super::archive::{Archive, Restored};
+use super::super::archive::{Archive, Restored, outcomes};
 use super::super::blocks::BLOCKS;
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
 use super::super::store;
 use super::{Chain, DatabaseError, Directory, Fault, Progress, evidence};
 
-/// Entries that are read from a table at once.
-const PAGE: usize = 1_024;
+/// Entries between two reports of progress.
+const STEP: u64 = 1_024;
 
 /// What is checked of a data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -161,7 +159,7 @@ fn log(
     let mut bad = None;
     let (reader, found) = wal::inspect(&disk, id, |record| {
         records += 1;
-        if records % (PAGE as u64) == 0 {
+        if records % STEP == 0 {
             progress("log", records, 0);
         }
         let decoded = Logged::decode(record.kind, Bytes::copy_from_slice(record.payload));
@@ -201,7 +199,7 @@ fn blocks<F: DiskFile>(
     progress: Progress<'_>,
 ) -> Result<Good, Fault> {
     let mut checked = 0;
-    each(tables, BLOCKS, |key, value| {
+    tables.each(BLOCKS, |key, value| {
         let reference = reference(key);
         let position = Position::from_bytes(value);
         let (Some(wanted), Some(position)) = (reference, position) else {
@@ -216,7 +214,7 @@ fn blocks<F: DiskFile>(
             return Err(Fault::Block { reference });
         }
         checked += 1;
-        if checked % (PAGE as u64) == 0 {
+        if checked % STEP == 0 {
             progress("blocks", checked, 0);
         }
         Ok(())
@@ -235,26 +233,6 @@ fn reference(key: &[u8]) -> Option<BlockRef> {
         author: quorate_types::ValidatorIndex(u16::from_be_bytes(*author)),
         id,
     })
-}
-
-/// Hands every entry of a table out, in the order of keys.
-pub(super) fn each(
-    tables: &Tables,
-    table: Table,
-    mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), Fault>,
-) -> Result<(), Fault> {
-    let mut after: Option<Vec<u8>> = None;
-    loop {
-        let from = after.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
-        let page = tables.range(table, (from, Bound::Unbounded), PAGE)?;
-        for (key, value) in &page {
-            visit(key, value)?;
-        }
-        match page.into_iter().next_back() {
-            Some((key, _)) => after = Some(key),
-            None => return Ok(()),
-        }
-    }
 }
 
 /// Certificates of all heights that have one: those below a gap that state sync left, and those above it.
@@ -328,25 +306,22 @@ fn receipts(tables: &Tables, restored: &Restored, progress: Progress<'_>) -> Res
             return Err(Fault::Receipts { height });
         }
         for (index, receipt) in (0..).zip(&receipts) {
-            let place = place(tables, &receipt.transaction.0)?;
-            let here = |place: Place| (place.height, place.index) == (height, index);
-            named += u64::from(place.is_some_and(here));
+            let places = outcomes::places(tables, &receipt.transaction)?;
+            let here = |place: &&Place| (place.height, place.index) == (height, index);
+            named += places.iter().filter(here).count() as u64;
             // A refusal may repeat an older outcome that counted, and was pruned.
-            if place.is_none() && !matches!(receipt.outcome, Outcome::Rejected { .. }) {
+            if places.iter().all(|place| place.height < floor)
+                && !matches!(receipt.outcome, Outcome::Rejected { .. })
+            {
                 return Err(Fault::NoOutcome { height, index });
             }
         }
         checked += receipts.len() as u64;
-        if height.0.is_multiple_of(PAGE as u64) {
+        if height.0.is_multiple_of(STEP) {
             progress("receipts", height.0, head.0);
         }
     }
-    let mut outcomes = 0;
-    each(tables, OUTCOMES, |_, value| {
-        let place = Place::from_bytes(value).ok_or(NodeError::StoredOutcome)?;
-        outcomes += u64::from(place.height >= floor);
-        Ok(())
-    })?;
+    let outcomes = outcomes::count(tables, floor)?;
     if outcomes != named {
         return Err(Fault::Outcomes {
             count: outcomes.abs_diff(named),
@@ -356,12 +331,6 @@ fn receipts(tables: &Tables, restored: &Restored, progress: Progress<'_>) -> Res
         checked,
         note: (head >= floor).then(|| format!("heights {floor} to {head}")),
     })
-}
-
-fn place(tables: &Tables, transaction: &[u8]) -> Result<Option<Place>, Fault> {
-    let stored = tables.get(OUTCOMES, transaction)?;
-    let place = stored.map(|bytes| Place::from_bytes(&bytes).ok_or(NodeError::StoredOutcome));
-    Ok(place.transpose()?)
 }
 
 /// Each commit must be the one that the header above names, with its blocks. Those of the last one matter to nobody.

@@ -22,12 +22,14 @@ use super::super::sync::Parts;
 use super::super::{term, waiting};
 use super::values;
 
-/// Tables, and keys of single rows, whose values have one length.
-const OF_ONE_LENGTH: [&str; 12] = [
+/// Tables, and keys of single rows, whose values have one length or are lists of such.
+const OF_ONE_LENGTH: [&str; 14] = [
     "below",
     "blocks",
+    "dropped",
     "entered",
     "log_created",
+    "outcome_buckets",
     "outcomes",
     "own_blocks",
     "pruned",

@@ -100,7 +100,7 @@ pub(crate) fn reach<D: Disk>(
     let mut written = last_batch(&replay.archive, term)?;
     replay.archive.put_certificates(&mut written);
     waiting::put(tables, &mut written.batch, replay.give_back())?;
-    tables.commit(&written.batch)?;
+    written.commit(tables)?;
     Ok(true)
 }
 

@@ -19,6 +19,10 @@ const HEIGHTS: u64 = 300;
 /// Bytes of an export before its first certificate, and of each.
 const HEAD: usize = 64;
 const CERTIFICATE: usize = Header::LENGTH + 48;
+/// Where outcomes are, and where those of 0.1.0 are; bytes of one with its transaction's id.
+const BUCKETS: Table = Table("outcome_buckets");
+const SINGLE: Table = Table("outcomes");
+const ENTRY: usize = 45;
 
 /// A committee that ran and was stopped. Its logs have many segments.
 async fn stopped(seed: u64) -> Committee {
@@ -102,17 +106,30 @@ fn export(committee: &Committee, file: &Path) -> Result<FileSummary, DatabaseErr
 fn changed(committee: &Committee, name: &str, change: impl FnOnce(&mut Batch, &Tables)) -> PathBuf {
     let copy = committee.directory.path().join(name);
     copy_directory(&committee.data_dir(0), &copy);
-    let random = std::fs::read(copy.join("store-id")).unwrap();
+    let (tables, mut batch) = (tables_in(committee, &copy), Batch::new());
+    change(&mut batch, &tables);
+    tables.commit(&batch).unwrap();
+    copy
+}
+
+/// The tables in the first member's data directory, or in a copy of it.
+fn tables_in(committee: &Committee, data: &Path) -> Tables {
+    let random = std::fs::read(data.join("store-id")).unwrap();
     let id = Blake3::new(DomainTag::Store)
         .chain(committee.chain())
         .chain(committee.genesis.members[0].identity)
         .chain(random)
         .finish();
-    let tables = Tables::open(copy.join("tables.redb"), &TablesOptions::new(id)).unwrap();
-    let mut batch = Batch::new();
-    change(&mut batch, &tables);
-    tables.commit(&batch).unwrap();
-    copy
+    Tables::open(data.join("tables.redb"), &TablesOptions::new(id)).unwrap()
+}
+
+/// Makes a row of each outcome in a bucket, as 0.1.0 stores them.
+fn as_released(batch: &mut Batch, (key, entries): (Vec<u8>, Vec<u8>)) {
+    assert_eq!(entries.len(), 5 * ENTRY);
+    batch.delete(BUCKETS, key);
+    for entry in entries.chunks(ENTRY) {
+        batch.put(SINGLE, &entry[..32], &entry[32..]);
+    }
 }
 
 fn flipped(bytes: &[u8], at: usize) -> Vec<u8> {
@@ -179,6 +196,26 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
     assert!(matches!(fault, Fault::Receipts { .. }), "{fault}");
+    let copy = changed(&committee, "outcome-lost", |batch, tables| {
+        let (key, entries) = tables.last(BUCKETS).unwrap().unwrap();
+        batch.put(BUCKETS, key, &entries[ENTRY..]);
+    });
+    let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
+    assert!(matches!(fault, Fault::NoOutcome { .. }), "{fault}");
+    for is_released in [false, true] {
+        let name = format!("outcome-astray-{is_released}");
+        let copy = changed(&committee, &name, |batch, tables| {
+            let (key, entries) = tables.last(BUCKETS).unwrap().unwrap();
+            // In the position among the height's receipts.
+            let entries = flipped(&entries, ENTRY - 3);
+            batch.put(BUCKETS, key.clone(), entries.clone());
+            if is_released {
+                as_released(batch, (key, entries));
+            }
+        });
+        let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
+        assert!(matches!(fault, Fault::Outcomes { count: 1 }), "{fault}");
+    }
     let copy = changed(&committee, "index", |batch, tables| {
         let two = tables.range(
             Table("blocks"),
@@ -328,6 +365,10 @@ async fn pruning_drops_receipts_and_blocks_and_nothing_else() {
         log_bytes: 0,
         segment_bytes: 32 << 10,
     };
+    let released = changed(&committee, "released", |batch, tables| {
+        as_released(batch, tables.last(BUCKETS).unwrap().unwrap());
+    });
+    assert_good(&verify(&committee, &released).unwrap());
     let freed = database::prune(&directory(&committee, &data, 0), &keep, &mut |_, _, _| ());
     let freed = freed.unwrap();
     assert!(freed.receipt_heights > 50, "{freed:?}");
@@ -344,6 +385,23 @@ async fn pruning_drops_receipts_and_blocks_and_nothing_else() {
     let again = database::prune(&directory(&committee, &data, 0), &keep, &mut |_, _, _| ());
     let again = again.unwrap();
     assert_eq!((again.receipt_heights, again.segments), (0, 0));
+
+    // No outcome is left behind without its receipt, in whichever way it was stored.
+    let last = Pruning {
+        receipt_heights: 1,
+        ..keep
+    };
+    let today = changed(&committee, "today", |_, _| ());
+    for copy in [today, released] {
+        database::prune(&directory(&committee, &copy, 0), &last, &mut |_, _, _| ()).unwrap();
+        assert_eq!(
+            checked(&verify(&committee, &copy).unwrap(), Part::Receipts),
+            0
+        );
+        for table in [SINGLE, BUCKETS] {
+            assert_eq!(tables_in(&committee, &copy).last(table).unwrap(), None);
+        }
+    }
 
     // It goes on with the others.
     let members = committee.start_all().await;

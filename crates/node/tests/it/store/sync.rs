@@ -1,9 +1,9 @@
 //! Validators that missed too much join at the tip, take part, and serve the history in time.
 
 use quorate_node::NodeError;
-use quorate_types::Height;
+use quorate_types::{Execution, Height};
 
-use super::committee::{Committee, Seat, stop_all, until};
+use super::committee::{Committee, Seat, stop_all, until, until_settled};
 
 /// Heights that are missed: more than the configuration's limit.
 const MISSED: u64 = 450;
@@ -101,9 +101,12 @@ async fn a_validator_that_missed_everything_joins_and_is_needed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_validator_that_fell_behind_keeps_what_it_had() {
-    let committee = Committee::new(32);
+    let committee = Committee::executing(32, Execution::Ledger);
     let mut seats = committee.start_all().await;
-    reach(&seats, 140).await;
+    let paid = seats[0].submit_named(committee.transfer(0)).await;
+    until_settled(&seats, 1).await;
+    let paid_at = seats[0].outcome(paid.clone()).await.unwrap();
+    reach(&seats, paid_at + 140).await;
     let away = seats.pop().unwrap();
     let known = away.certified().await;
     away.node.shutdown().await.unwrap();
@@ -119,6 +122,8 @@ async fn a_validator_that_fell_behind_keeps_what_it_had() {
         .await;
         assert_agree(&seats, height).await;
     }
+    assert!(seats[3].lowest_receipts().await > known);
+    assert_eq!(seats[3].outcome(paid).await.unwrap(), paid_at);
     // Across the gap that is closed.
     for height in [1, known, known + 1, known + MISSED] {
         let proved = seats[3].proved(&committee.genesis, height).await.unwrap();

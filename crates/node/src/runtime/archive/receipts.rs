@@ -1,0 +1,103 @@
+//! Receipts of heights and outcomes of transactions, in memory or in the tables, until they are pruned.
+
+use std::sync::{Arc, OnceLock};
+
+use quorate_types::{CodecError, Height, Receipt, TransactionId};
+
+use super::super::error::NodeError;
+use super::super::pruning::{Floor, RECEIPT_HEIGHTS_AT_ONCE};
+use super::stored::{Place, RECEIPTS, decode_receipts, encode_receipts};
+use super::{Archive, ArchiveBatch, outcomes};
+
+/// A height's receipts as they will be stored, which is small, and decoded besides only if somebody asks.
+pub(super) struct Receipts {
+    pub(super) encoded: Vec<u8>,
+    /// For all who ask.
+    decoded: OnceLock<Result<Arc<Vec<Receipt>>, CodecError>>,
+}
+
+impl Receipts {
+    pub(super) fn new(receipts: &[Receipt]) -> Self {
+        Self {
+            encoded: encode_receipts(receipts),
+            decoded: OnceLock::new(),
+        }
+    }
+}
+
+impl Archive {
+    /// Receipts of `height`, in order.
+    pub(crate) fn receipts(&self, height: Height) -> Result<Option<Arc<Vec<Receipt>>>, NodeError> {
+        let recent = self.read();
+        let kept = recent.executed.get(&height);
+        let kept = kept.map(|executed| Arc::clone(&executed.receipts));
+        drop(recent);
+        let decode = |bytes: &[u8]| decode_receipts(bytes).map(Arc::new);
+        let decoded = match kept {
+            Some(kept) => Some(kept.decoded.get_or_init(|| decode(&kept.encoded)).clone()),
+            None => {
+                let stored = self.tables.get(RECEIPTS, &height.0.to_be_bytes())?;
+                stored.as_deref().map(decode)
+            }
+        };
+        decoded.transpose().map_err(NodeError::stored("receipts"))
+    }
+
+    /// Where a transaction's outcome stands: its height, and its position among the height's receipts. Of several
+    /// outcomes the one that counts: that it was executed, if it was.
+    pub(crate) fn outcome(
+        &self,
+        transaction: &TransactionId,
+    ) -> Result<Option<(Height, u32)>, NodeError> {
+        // Memory first: what leaves it is in the tables by then.
+        let recent = self.read().outcomes.get(transaction).copied();
+        let mut stored = outcomes::places(&self.tables, transaction)?;
+        if !stored.is_empty() {
+            let lowest = Floor::dropped(&self.tables)?;
+            stored.retain(|place| place.height >= lowest);
+        }
+        let place = stored.into_iter().chain(recent).reduce(Place::better);
+        Ok(place.map(|place| (place.height, place.index)))
+    }
+
+    /// Adds to the batch that receipts are dropped, and with them outcomes that stand there, but for the `keep` newest heights; none
+    /// if that is 0. Answers the lowest height that stays, if it has moved.
+    pub(crate) fn prune_receipts(
+        &self,
+        keep: u64,
+        written: &mut ArchiveBatch,
+    ) -> Result<Option<Height>, NodeError> {
+        let (from, unwritten) = {
+            let recent = self.read();
+            let unwritten = recent.executed.keys().next().copied();
+            (recent.lowest_receipts, unwritten)
+        };
+        let until = (written.up_to.0 + 1).saturating_sub(keep);
+        let until = until.min(from.0.saturating_add(RECEIPT_HEIGHTS_AT_ONCE));
+        // What this batch writes itself goes with a later one.
+        let until = until.min(unwritten.map_or(u64::MAX, |height| height.0));
+        if keep == 0 || until <= from.0 {
+            return Ok(None);
+        }
+        let batch = &mut written.batch;
+        if outcomes::has_single(&self.tables)? {
+            for height in (from.0..until).map(Height) {
+                let receipts = self.receipts(height)?.unwrap_or_default();
+                outcomes::prune_single(&self.tables, batch, height, &receipts)?;
+            }
+        }
+        batch.delete_below(RECEIPTS, until.to_be_bytes());
+        Floor::put_receipts(batch, Height(until));
+        let mut recent = self
+            .recent
+            .write()
+            .expect("no thread panics while it holds the archive");
+        recent.lowest_receipts = Height(until);
+        Ok(Some(Height(until)))
+    }
+
+    /// The lowest height whose receipts are kept; 1 if none were pruned.
+    pub(crate) fn lowest_receipts(&self) -> Height {
+        self.read().lowest_receipts
+    }
+}
