@@ -13,7 +13,7 @@ mod transfers;
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ pub struct Tally {
     pub due: u64,
     /// Taken into a pool.
     pub accepted: u64,
-    /// Dropped here, since too many calls were open or no account was free.
+    /// Dropped here, since too many calls were open, no account was free, or [advice](Load::heed_advice) said to wait.
     pub unsent: u64,
     /// Lost with a call that failed.
     pub failed: u64,
@@ -72,6 +72,7 @@ struct Counters {
 pub struct Load {
     counters: Arc<Counters>,
     rate: Arc<AtomicU64>,
+    heeds: Arc<AtomicBool>,
     stop: watch::Sender<bool>,
     connections: JoinSet<()>,
 }
@@ -101,6 +102,7 @@ impl Load {
         let mut load = Self {
             counters: Arc::default(),
             rate: Arc::new(AtomicU64::new(rate)),
+            heeds: Arc::default(),
             stop,
             connections: JoinSet::new(),
         };
@@ -112,6 +114,8 @@ impl Load {
                 source: Arc::new(Mutex::new(source)),
                 counters: Arc::clone(&load.counters),
                 rate: Arc::clone(&load.rate),
+                heeds: Arc::clone(&load.heeds),
+                advised: Arc::new(Mutex::new(start)),
                 part: f64::from(count).recip(),
                 open: Arc::new(Semaphore::new(OPEN_CALLS_MAX)),
             };
@@ -126,6 +130,11 @@ impl Load {
     /// Changes the rate.
     pub fn set_rate(&self, rate: u64) {
         self.rate.store(rate, Ordering::Relaxed);
+    }
+
+    /// From now on a connection sends nothing for as long as a refusal advises, as clients should.
+    pub fn heed_advice(&self) {
+        self.heeds.store(true, Ordering::Relaxed);
     }
 
     /// What became of everything up to now.
@@ -183,6 +192,14 @@ impl Counters {
     }
 }
 
+/// How long to wait after these answers. A validator takes the first transactions of a call, and refuses the rest.
+fn advice(results: &[SubmitResult]) -> Option<Duration> {
+    match &results.last()?.result {
+        Some(Verdict::Failure(failure)) => failure.retry_after_ms.map(Duration::from_millis),
+        _ => None,
+    }
+}
+
 fn reason_name(reason: ErrorReason) -> &'static str {
     reason.as_str_name().trim_start_matches("ERROR_REASON_")
 }
@@ -214,6 +231,9 @@ struct Connection {
     source: Arc<Mutex<Source>>,
     counters: Arc<Counters>,
     rate: Arc<AtomicU64>,
+    heeds: Arc<AtomicBool>,
+    /// When the last refusal said to come back.
+    advised: Arc<Mutex<Instant>>,
     part: f64,
     open: Arc<Semaphore>,
 }
@@ -254,7 +274,8 @@ impl Connection {
         let size = lock(&self.source).transaction_bytes().max(1);
         let batch = BATCH_MAX.min(BATCH_BYTES_MAX / size).max(1);
         let mut left = count;
-        while left > 0 {
+        let waits = self.heeds.load(Ordering::Relaxed) && Instant::now() < *lock(&self.advised);
+        while left > 0 && !waits {
             let Ok(permit) = Arc::clone(&self.open).try_acquire_owned() else {
                 break;
             };
@@ -265,7 +286,7 @@ impl Connection {
             left -= transactions.len();
             let source = Arc::clone(&self.source);
             let counters = Arc::clone(&self.counters);
-            let client = self.client.clone();
+            let (client, advised) = (self.client.clone(), Arc::clone(&self.advised));
             calls.spawn(async move {
                 let count = count_u64(transactions.len());
                 let request = BatchSubmitTransactionsRequest { transactions };
@@ -276,6 +297,9 @@ impl Connection {
                 match answer {
                     Ok(response) => {
                         let results = response.into_inner().results;
+                        if let Some(wait) = advice(&results) {
+                            *lock(&advised) = Instant::now() + wait;
+                        }
                         counters.answered(due, &results);
                         lock(&source).answered(ticket, Some(&results));
                     }

@@ -1,4 +1,4 @@
-//! Payloads that mean nothing: random bytes, no two alike.
+//! Payloads that mean nothing, no two alike.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use chacha20::rand_core::Rng;
@@ -7,43 +7,40 @@ use quorate_node::random;
 /// Bytes that make a payload unlike all others: a number of its connection, and its own.
 const UNIQUE_BYTES: usize = 16;
 
-/// Payloads of one connection.
+/// Payloads of one connection. Each is its own unique bytes and those of the payloads after it, so that making one copies nothing.
 pub struct Opaque {
     connection: u64,
     next: u64,
-    filler: Vec<u8>,
+    bytes: usize,
 }
 
 impl Opaque {
     /// Payloads of `bytes` bytes, at least 16.
     pub fn new(bytes: usize) -> Self {
-        let mut rng = random::generator();
-        let mut filler = vec![0; bytes.saturating_sub(UNIQUE_BYTES)];
-        rng.fill_bytes(&mut filler);
         Self {
             // Even, for what begins with two bytes 0xff names the next committee.
-            connection: rng.next_u64() & !1,
+            connection: random::generator().next_u64() & !1,
             next: 0,
-            filler,
+            bytes: bytes.max(UNIQUE_BYTES),
         }
     }
 
     pub(crate) fn take(&mut self, count: usize) -> Vec<Bytes> {
-        let size = self.transaction_bytes();
-        let mut buffer = BytesMut::with_capacity(size * count);
-        let mut transactions = Vec::with_capacity(count);
-        for _ in 0..count {
-            buffer.put_u64_le(self.connection);
-            buffer.put_u64_le(self.next);
-            buffer.put_slice(&self.filler);
-            self.next += 1;
-            transactions.push(buffer.split().freeze());
+        let parts = count + self.bytes / UNIQUE_BYTES;
+        let mut all = BytesMut::with_capacity(parts * UNIQUE_BYTES);
+        for number in (self.next..).take(parts) {
+            all.put_u64_le(self.connection);
+            all.put_u64_le(number);
         }
-        transactions
+        self.next += count as u64;
+        let (all, starts) = (all.freeze(), (0..).step_by(UNIQUE_BYTES).take(count));
+        starts
+            .map(|start| all.slice(start..start + self.bytes))
+            .collect()
     }
 
     pub(crate) fn transaction_bytes(&self) -> usize {
-        UNIQUE_BYTES + self.filler.len()
+        self.bytes
     }
 }
 

@@ -42,6 +42,7 @@ impl SubmitService for Fake {
             } else {
                 Verdict::Failure(ItemFailure {
                     reason: ErrorReason::PoolFull.into(),
+                    retry_after_ms: Some(u64::MAX),
                     ..ItemFailure::default()
                 })
             }),
@@ -110,6 +111,20 @@ async fn everything_due_is_accounted_for_at_the_rate_asked_for() {
         "{tally:?}"
     );
     assert!(delays.is_sorted() && !delays.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn advice_to_come_back_later_is_heeded_only_if_that_is_asked_for() {
+    let sources = vec![(serve(true), Opaque::new(100))];
+    let load = Load::start(sources, 1_000).await.unwrap();
+    // More than the calls that may be open have.
+    until(&load, |tally| tally.accepted > 10 * OPEN_CALLS_MAX as u64).await;
+    load.heed_advice();
+    let sent = |tally: &Tally| tally.due - tally.unsent;
+    let before = load.tally();
+    let after = until(&load, |tally| tally.unsent >= before.unsent + 200).await;
+    // A tick or two may have been under way.
+    assert!(sent(&after) <= sent(&before) + 40, "{before:?} {after:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -201,6 +201,9 @@ pub struct BenchArgs {
     /// Also show where blocks wait, from a client to the certificate. That slows validators down a little.
     #[arg(long)]
     pub(crate) trace: bool,
+    /// After a refusal a connection sends nothing for as long as the validator advises; what falls due meanwhile counts as unsent.
+    #[arg(long)]
+    pub(crate) heed_advice: bool,
 }
 
 /// What a benchmark offers.

@@ -9,8 +9,9 @@ use tempfile::TempDir;
 use crate::ceremony::DEVNET_KEYS;
 use crate::layout::{Network, Plan};
 
-/// Most transfers that are signed before the start: about 100 MiB.
-const SIGNED_AHEAD_MAX: u64 = 400_000;
+/// Most transfers that are signed before the start: about 800 MiB, and a minute at a committee's limit. Signing takes
+/// processors from the validators.
+const SIGNED_AHEAD_MAX: u64 = 1_500_000;
 
 /// Lays out a network in a directory that goes away with what is returned, unless it is to be kept.
 pub(super) async fn lay_out(

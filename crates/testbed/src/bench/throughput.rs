@@ -24,6 +24,8 @@ use crate::process::Committee;
 
 /// Fee of a transfer.
 const TRANSFER_FEE: u128 = 1;
+/// Transfers that are signed before a search for the greatest load.
+const SIGNED_FOR_SEARCH: u64 = 400_000;
 
 /// The result, one object.
 #[derive(Serialize)]
@@ -76,7 +78,7 @@ pub(super) async fn run(args: BenchArgs, json: bool) -> Result<(), Failure> {
     } else {
         let wanted = match args.load {
             Offered::Rate(rate) => rate.saturating_mul(args.seconds + args.warmup),
-            Offered::Max => u64::MAX,
+            Offered::Max => SIGNED_FOR_SEARCH,
         };
         let sources = signed_transfers(&network, args.connections, wanted);
         attend(&args, sources, &mut committee).await
@@ -107,6 +109,9 @@ async fn attend(
         Offered::Max => 0,
     };
     let load = Load::start(sources, first).await?;
+    if args.heed_advice {
+        load.heed_advice();
+    }
     let mut gauge = Gauge::new(committee.members());
     let (offered_tps, probes) = match args.load {
         Offered::Rate(rate) => (rate, Vec::new()),
