@@ -138,6 +138,7 @@ async fn status(client: &mut Option<Client>, admin: &str) -> Result<GetStatusRes
 /// Draws until somebody has seen enough.
 fn draw(screen: &Screen, mut network: Network, told: &Receiver<News>) -> anyhow::Result<()> {
     let mut stale = true;
+    let mut scrolled = 0;
     loop {
         for news in told.try_iter() {
             match news {
@@ -150,7 +151,10 @@ fn draw(screen: &Screen, mut network: Network, told: &Receiver<News>) -> anyhow:
         }
         if std::mem::take(&mut stale) {
             screen
-                .show(|columns, rows| view::draw(&network, Instant::now(), columns, rows))
+                .show(|columns, rows| {
+                    network.scroll(std::mem::take(&mut scrolled), view::members_in(rows));
+                    view::draw(&network, Instant::now(), columns, rows)
+                })
                 .context("cannot draw")?;
         }
         if event::poll(LOOK).context("cannot read keys")? {
@@ -158,7 +162,7 @@ fn draw(screen: &Screen, mut network: Network, told: &Receiver<News>) -> anyhow:
                 Event::Key(key) if key.kind != KeyEventKind::Release => match wish(key) {
                     Some(Wish::End) => return Ok(()),
                     Some(Wish::Pause) => network.paused = !network.paused,
-                    Some(Wish::Scroll(rows)) => network.scroll(rows),
+                    Some(Wish::Scroll(rows)) => scrolled = rows,
                     None => {}
                 },
                 _ => {}

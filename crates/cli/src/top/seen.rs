@@ -65,8 +65,9 @@ impl Network {
         }
     }
 
-    pub(super) fn scroll(&mut self, rows: isize) {
-        let last = self.members.len().saturating_sub(1);
+    /// Moves by so many rows, where `shown` members fit: no further than to where the last one is seen.
+    pub(super) fn scroll(&mut self, rows: isize, shown: usize) {
+        let last = self.members.len().saturating_sub(shown);
         self.above = self.above.saturating_add_signed(rows).min(last);
     }
 

@@ -25,8 +25,7 @@ const DIM: Color = Color::DarkGrey;
 pub(super) fn draw(network: &Network, now: Instant, columns: usize, rows: usize) -> Vec<Line> {
     let mut lines = vec![summary(network)];
     let mut table = table(network, columns);
-    // Beside the summary, the rule and the keys; but the headings and one member come first.
-    table.truncate(rows.saturating_sub(WARNINGS_MIN + 3).max(2));
+    table.truncate(1 + members_in(rows));
     lines.append(&mut table);
     lines.push(Line::colored("─".repeat(columns), DIM));
     lines.extend(network.warnings.iter().map(|warning| note(warning, now)));
@@ -38,6 +37,11 @@ pub(super) fn draw(network: &Network, now: Instant, columns: usize, rows: usize)
     let keys = format!(" q end   p {paused}   ↑ ↓ other rows");
     lines.push(Line::colored(keys, DIM));
     lines.into_iter().map(|line| line.left(columns)).collect()
+}
+
+/// How many members a terminal of so many rows shows: beside the summary, the headings, the rule and the keys, but at least one.
+pub(super) fn members_in(rows: usize) -> usize {
+    rows.saturating_sub(WARNINGS_MIN + 4).max(1)
 }
 
 fn summary(network: &Network) -> Line {

@@ -135,13 +135,20 @@ fn numbers_that_change_in_a_reason_are_no_news() {
 #[test]
 fn more_members_than_lines_scroll_and_nothing_is_too_small() {
     let mut network = Network::new((0..50).map(|name| format!("validator-{name}")));
-    network.scroll(7);
+    network.scroll(7, members_in(24));
     let now = Instant::now();
     let lines = shown(&network, now, 100, 24);
     line_with(&lines, "validator-7");
     assert!(!lines.iter().any(|line| line.contains("validator-6")));
     line_with(&lines, "q end");
-    network.scroll(-100);
+    network.scroll(100, members_in(24));
+    let lines = shown(&network, now, 100, 24);
+    line_with(&lines, "validator-34");
+    line_with(&lines, "validator-49");
+    // Where all fit, nothing moves.
+    network.scroll(1, members_in(58));
+    line_with(&shown(&network, now, 100, 58), "validator-0");
+    network.scroll(-100, members_in(24));
     line_with(&shown(&network, now, 100, 24), "validator-0");
     for (width, height) in [(1, 1), (10, 3), (30, 5)] {
         shown(&network, now, width, height);
