@@ -428,6 +428,9 @@ impl Node {
         let spawn = |name, run: Box<dyn FnOnce() + Send>| {
             threads::spawn(name, &fatal_in, run).map(|thread| (name, thread))
         };
+        if had_rival {
+            rival::unmark(&config.data_dir)?;
+        }
         let mut threads = Vec::new();
         let shared_log = Arc::clone(&shared);
         let wal = opened.wal;

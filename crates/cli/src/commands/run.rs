@@ -30,11 +30,11 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
         marked: true,
         stand_by: args.stand_by,
         rules: args.rules,
+        only_one: args.only_one.map(Round),
         ..StartOptions::default()
     };
     let mut how = StartOptions {
         lost_disk: args.lost_disk,
-        only_one: args.only_one.map(Round),
         ..usual
     };
     loop {

@@ -227,8 +227,12 @@ pub(crate) fn check(data_dir: &Path, only_one: Option<Round>) -> Result<bool, No
     if only_one != Some(round) {
         return Err(RivalError::NotGone(round).into());
     }
-    std::fs::remove_file(&path).map_err(NodeError::system("mark of another process"))?;
     Ok(true)
+}
+
+/// Takes the mark away. Not before all is ready for the validator to run: after a start that failed, the next one would know nothing of the rival.
+pub(crate) fn unmark(data_dir: &Path) -> Result<(), NodeError> {
+    std::fs::remove_file(data_dir.join(MARK)).map_err(NodeError::system("mark of another process"))
 }
 
 #[cfg(test)]
@@ -329,8 +333,10 @@ mod tests {
             let refused = check(data, wrong).unwrap_err().to_string();
             assert!(refused.contains("--only-one 812"), "{refused}");
         }
-        check(data, Some(Round(812))).unwrap();
-        check(data, None).expect("once is enough");
+        assert!(check(data, Some(Round(812))).unwrap());
+        assert!(check(data, None).is_err(), "that start may have failed");
+        unmark(data).unwrap();
+        assert!(!check(data, None).expect("once is enough"));
         std::fs::write(data.join(MARK), "something else").unwrap();
         assert!(check(data, None).is_err());
         check(data, Some(Round(0))).unwrap();

@@ -140,6 +140,16 @@ async fn whoever_learns_that_two_signed_ends_until_the_operator_has_looked() {
         only_one,
         ..StartOptions::default()
     };
+    // A start that fails uses nothing up.
+    let own = pair.committee.config(0).listen.peer;
+    let port = if second { pair.port } else { own.port() };
+    let taken = std::net::TcpListener::bind((own.ip(), port)).unwrap();
+    let failed = pair.start(second, again(Some(round))).await.err();
+    assert!(
+        matches!(failed, Some(NodeError::Listen { .. })),
+        "{failed:?}"
+    );
+    drop(taken);
     for wrong in [None, Some(Round(round.0 + 1))] {
         let refused = pair.start(second, again(wrong)).await.err();
         let refused = refused.expect("nobody said that the other one is gone");
