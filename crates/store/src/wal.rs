@@ -381,7 +381,7 @@ impl<D: Disk> Wal<D> {
             let file =
                 recovery::create_segment(&self.disk, &self.options, group.segment, group.first)?;
             self.reader.insert(group.segment, file);
-            // Peers mostly ask for what the last two segments hold. Pages of older ones would push the tables' out of memory, and
+            // The last two segments stay for peers that fetch blocks. Pages of older ones would push the tables' out of memory, and
             // those that were just given back are the cheapest to write into.
             let older = group.segment.checked_sub(2);
             if let Some(older) = older.and_then(|segment| self.reader.file(segment)) {

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use crate::ceremony::DEVNET_KEYS;
 use crate::layout::{Network, Plan};
 
-/// Most transfers that are signed before the start: about 800 MiB, and a minute at a committee's limit. Signing takes
+/// Most transfers that are signed before the start: some 450 MB of them, and a minute at a committee's limit. Signing takes
 /// processors from the validators.
 const SIGNED_AHEAD_MAX: u64 = 1_500_000;
 

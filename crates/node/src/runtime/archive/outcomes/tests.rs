@@ -106,7 +106,7 @@ fn ids_that_begin_alike_are_found_at_the_greatest_depth() {
 }
 
 #[test]
-fn a_checkpoint_writes_a_few_times_its_entries_however_many_there_are() {
+fn a_checkpoint_writes_a_few_times_its_entries_beside_a_hundred_times_as_many() {
     let (_directory, tables) = tables();
     let each = 1_000;
     let written = (0..120).map(|step| {
@@ -114,7 +114,7 @@ fn a_checkpoint_writes_a_few_times_its_entries_however_many_there_are() {
         commit(&tables, &some, 1) / (some.len() * size_of::<Entry>())
     });
     let times: Vec<_> = written.collect();
-    // With a row for each, the last ones would write a page of 4 KiB for most: some seventy times.
+    // A page of 4 KiB for each would be ninety times.
     assert!(times.iter().sum::<usize>() <= 8 * times.len(), "{times:?}");
     assert!(times.iter().all(|times| *times <= 30), "{times:?}");
 }
@@ -153,6 +153,9 @@ fn a_malformed_bucket_is_an_error() {
         tables.commit(&batch).unwrap();
         let asked = places(&tables, &TransactionId([9; 32]));
         assert!(matches!(asked, Err(NodeError::StoredOutcome)));
+        let new = vec![entry(&id(1), place(1, Standing::Applied))];
+        let written = put(&tables, &mut Batch::new(), new, Height(0));
+        assert!(matches!(written, Err(NodeError::StoredOutcome)));
         let counted = count(&tables, Height(0));
         assert!(matches!(counted, Err(NodeError::StoredOutcome)));
     }
