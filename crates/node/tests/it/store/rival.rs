@@ -39,6 +39,8 @@ impl Pair {
     /// One of the two processes.
     async fn start(&self, second: bool, how: StartOptions) -> Result<Seat, NodeError> {
         let mut config = self.committee.config(0);
+        // Peers keep a place for seconds, in which they get far ahead. Nobody here would start it again to join them.
+        config.sync.behind_heights = u64::MAX;
         if second {
             config.listen.peer.set_port(self.port);
             config.data_dir = self.committee.directory.path().join("second");
