@@ -1,6 +1,8 @@
 //! How messages become bytes on the wire. The library is generic over messages, so that every crate that calls or serves a method would
 //! compile their code, and the library's, again. Here it sends anything that can be written, and mostly receives bytes.
 
+mod batch;
+
 use std::marker::PhantomData;
 
 use bytes::{Buf, Bytes};
