@@ -428,13 +428,10 @@ impl Node {
         let spawn = |name, run: Box<dyn FnOnce() + Send>| {
             threads::spawn(name, &fatal_in, run).map(|thread| (name, thread))
         };
-        if had_rival {
-            rival::unmark(&config.data_dir)?;
-        }
         let mut threads = Vec::new();
         let shared_log = Arc::clone(&shared);
         let wal = opened.wal;
-        let log = move || journal::run(wal, &journal, &shared_log);
+        let log = move || journal::run(wal, &journal, had_rival, &shared_log);
         threads.push(spawn("log", Box::new(log))?);
         let shared_ledger = Arc::clone(&shared);
         let ledger = recovered.ledger;

@@ -230,7 +230,8 @@ pub(crate) fn check(data_dir: &Path, only_one: Option<Round>) -> Result<bool, No
     Ok(true)
 }
 
-/// Takes the mark away. Not before all is ready for the validator to run: after a start that failed, the next one would know nothing of the rival.
+/// Takes the mark away. Not before the log says that blocks may have left which it lacks: after a start that failed or was killed,
+/// the next one would know nothing of the rival.
 pub(crate) fn unmark(data_dir: &Path) -> Result<(), NodeError> {
     std::fs::remove_file(data_dir.join(MARK)).map_err(NodeError::system("mark of another process"))
 }
