@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_types::{Blake3, DomainTag, Round, Signature, Timestamp, ValidatorIndex};
+use quorate_types::{Blake3, DomainTag, Round, Signature, SortedMap, Timestamp, ValidatorIndex};
 
 use crate::patience::{Patience, Shares};
 use crate::shortage::Shortage;
@@ -89,9 +89,9 @@ struct CoinRound {
     /// When the last request was made.
     asked_at: Timestamp,
     /// The shares of the last request.
-    asked: BTreeMap<ValidatorIndex, Signature>,
+    asked: SortedMap<ValidatorIndex, Signature>,
     /// Shares that members gave apart from their blocks: of each the first that was not found bad.
-    apart: BTreeMap<ValidatorIndex, Signature>,
+    apart: SortedMap<ValidatorIndex, Signature>,
     bad: BTreeSet<(ValidatorIndex, Signature)>,
 }
 
@@ -192,7 +192,7 @@ impl Coins {
         }
         let coin = self.rounds.entry(round).or_default();
         let apart = coin.apart.iter().map(|(author, share)| (*author, *share));
-        let mut shares = BTreeMap::new();
+        let mut shares = SortedMap::new();
         for (author, share) in held.chain(apart) {
             if !coin.bad.contains(&(author, share)) {
                 shares.entry(author).or_insert(share);

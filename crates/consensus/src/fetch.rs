@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_types::{BlockRef, Timestamp, ValidatorIndex};
+use quorate_types::{BlockRef, SortedMap, Timestamp, ValidatorIndex};
 
 use crate::authors::AuthorSet;
 use crate::options::FetchOptions;
@@ -106,7 +106,7 @@ impl Fetcher {
         dependents: impl Fn(&BlockRef) -> Vec<ValidatorIndex>,
         suspected: impl Fn(ValidatorIndex) -> bool,
     ) -> Vec<(ValidatorIndex, Vec<BlockRef>)> {
-        let mut requests: BTreeMap<ValidatorIndex, Vec<BlockRef>> = BTreeMap::new();
+        let mut requests: SortedMap<ValidatorIndex, Vec<BlockRef>> = SortedMap::new();
         while let Some(&(due, block)) = self.due.first() {
             if due > now {
                 break;

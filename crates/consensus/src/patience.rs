@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_crypto::agreement_counts;
-use quorate_types::{Signature, Timestamp, ValidatorIndex};
+use quorate_types::{Signature, SortedSet, Timestamp, ValidatorIndex};
 
 /// Shares of one message, one a member, of which a signature is to be made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,7 +59,7 @@ pub struct Patience<K> {
     micros: u64,
     /// How often in a row the last shares did not come.
     in_vain: u32,
-    liars: BTreeSet<ValidatorIndex>,
+    liars: SortedSet<ValidatorIndex>,
     /// How long a quorum of others is waited for before a liar's share is tried.
     grace_micros: u64,
     due: BTreeSet<(Timestamp, K)>,
@@ -90,7 +90,7 @@ impl<K: Copy + Ord> Patience<K> {
             members: agreement_counts(members, quorum).then_some(members),
             micros: 0,
             in_vain: 0,
-            liars: BTreeSet::new(),
+            liars: SortedSet::new(),
             grace_micros: 0,
             due: BTreeSet::new(),
         }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_types::{Round, ValidatorIndex};
+use quorate_types::{Round, SortedMap, ValidatorIndex};
 
 use crate::authors::AuthorSet;
 #[cfg(any(test, feature = "mutants"))]
@@ -68,9 +68,9 @@ pub(crate) struct Tally {
     none: AuthorSet,
     /// Authors of vote-round blocks by the twin they vote for.
     #[cfg(any(test, feature = "mutants"))]
-    votes: BTreeMap<u16, AuthorSet>,
+    votes: SortedMap<u16, AuthorSet>,
     /// Authors of certify-round blocks by the twin they certify.
-    certificates: BTreeMap<u16, AuthorSet>,
+    certificates: SortedMap<u16, AuthorSet>,
 }
 
 impl Rule {

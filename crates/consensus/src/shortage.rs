@@ -1,8 +1,8 @@
 //! Rounds whose coins lack shares, and when to ask which members for theirs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use quorate_types::{Round, Timestamp, ValidatorIndex};
+use quorate_types::{Round, SortedSet, Timestamp, ValidatorIndex};
 
 /// Most rounds in one request: an answer takes so many signatures.
 pub const COIN_SHARES_MAX: usize = 128;
@@ -26,7 +26,7 @@ struct Short {
     /// Since when it is known.
     since: Timestamp,
     /// Whose shares are there and not known to be bad.
-    held: BTreeSet<ValidatorIndex>,
+    held: SortedSet<ValidatorIndex>,
 }
 
 impl Shortage {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_types::{AccountId, AssetId};
+use quorate_types::{AccountId, AssetId, SortedMap};
 
 use crate::transaction::{AtomicId, Operation};
 
@@ -138,7 +138,7 @@ pub struct MemoryAccounts {
 struct MemoryAccount {
     lock_version: u64,
     /// Available and held.
-    balances: BTreeMap<AssetId, (u128, u128)>,
+    balances: SortedMap<AssetId, (u128, u128)>,
 }
 
 impl MemoryAccounts {

@@ -8,10 +8,9 @@
 //! transaction that is not known here means that it was not committed*: a decision can be forgotten after its expiry without
 //! asking anybody, and a late vote is answered with ABORT.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use quorate_types::{Blake3, DomainTag, Encode, Epoch, Hash32, ShardId};
+use quorate_types::{Blake3, DomainTag, Encode, Epoch, Hash32, ShardId, SortedMap};
 
 use crate::message::Outcome;
 use crate::transaction::{Participant, SignedAtomic};
@@ -31,14 +30,14 @@ pub(crate) enum Deciding {
 pub(crate) struct Pending {
     pub(crate) signed: Arc<Verified<SignedAtomic>>,
     /// Lock versions of those who voted YES.
-    pub(crate) votes: BTreeMap<ShardId, Vec<u64>>,
+    pub(crate) votes: SortedMap<ShardId, Vec<u64>>,
 }
 
 impl Pending {
     pub(crate) const fn new(signed: Arc<Verified<SignedAtomic>>) -> Self {
         Self {
             signed,
-            votes: BTreeMap::new(),
+            votes: SortedMap::new(),
         }
     }
 

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_types::{
-    AccountId, AssetId, Encode, Epoch, Hash32, Height, MerkleProof, MerkleTree, ShardId,
+    AccountId, AssetId, Encode, Epoch, Hash32, Height, MerkleProof, MerkleTree, ShardId, SortedMap,
 };
 
 use crate::accounts::Accounts;
@@ -49,7 +49,7 @@ pub struct Crossing {
     inboxes: Tracked<ShardId, Inbox>,
     outboxes: Tracked<ShardId, Outbox>,
     /// By peer, which messages are in the stored state: from the first to before the second.
-    written: Aside<BTreeMap<ShardId, (u64, u64)>>,
+    written: Aside<SortedMap<ShardId, (u64, u64)>>,
     /// By decider and id: what a shard says of a transaction that another one decides has no effect on it.
     participations: Tracked<(ShardId, AtomicId), Participation>,
     decidings: Tracked<AtomicId, Deciding>,
@@ -72,7 +72,7 @@ pub struct Sealed {
     /// Every channel, ascending by destination.
     pub heads: Vec<ChannelHead>,
     tree: MerkleTree,
-    outboxes: BTreeMap<ShardId, SealedOutbox>,
+    outboxes: SortedMap<ShardId, SealedOutbox>,
 }
 
 /// What was said to a peer when the rest was sealed.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_types::{AssetId, RulesNumber, ShardId};
+use quorate_types::{AssetId, RulesNumber, ShardId, SortedMap};
 
 use crate::error::SetupError;
 use crate::limits::CHANGES_MAX;
@@ -29,7 +29,7 @@ pub struct Options {
     pub transactions_max: usize,
     /// Most atoms of an asset that are taken from a peer in one epoch before an anchored certificate covers them; without an
     /// entry there is no limit (SH19).
-    pub caps: BTreeMap<(ShardId, AssetId), u128>,
+    pub caps: SortedMap<(ShardId, AssetId), u128>,
     /// A deliberate mistake.
     #[cfg(any(test, feature = "mutants"))]
     pub mutation: Option<Mutation>,
@@ -48,7 +48,7 @@ impl Options {
             changes_max: CHANGES_MAX,
             supplies: None,
             transactions_max: 100_000,
-            caps: BTreeMap::new(),
+            caps: SortedMap::new(),
             #[cfg(any(test, feature = "mutants"))]
             mutation: None,
         }

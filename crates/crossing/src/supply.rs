@@ -12,10 +12,8 @@
 //! was received that was not sent. A decider books what voters pay when it decides, and they book it when they learn of it: in
 //! between, their holds for this decider cover the difference.
 
-use std::collections::BTreeMap;
-
 use quorate_types::{
-    AssetId, CodecError, Decode, Encode, Epoch, Height, Reader, ShardId, codec_struct,
+    AssetId, CodecError, Decode, Encode, Epoch, Height, Reader, ShardId, SortedMap, codec_struct,
     decode_version, encode_list,
 };
 
@@ -60,7 +58,7 @@ pub struct AssetSupply {
     /// Destroyed since.
     pub burned: u128,
     /// By peer.
-    pub flows: BTreeMap<ShardId, Flow>,
+    pub flows: SortedMap<ShardId, Flow>,
 }
 
 impl AssetSupply {
@@ -99,7 +97,7 @@ pub struct Supply {
     /// After this height.
     pub height: Height,
     /// By asset.
-    pub assets: BTreeMap<AssetId, AssetSupply>,
+    pub assets: SortedMap<AssetId, AssetSupply>,
 }
 
 impl Supply {
@@ -139,7 +137,7 @@ pub struct GlobalAsset {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GlobalSupply {
     /// By asset.
-    pub assets: BTreeMap<AssetId, GlobalAsset>,
+    pub assets: SortedMap<AssetId, GlobalAsset>,
 }
 
 /// Why lines do not add up.
@@ -205,7 +203,7 @@ pub enum AuditError {
 /// # Errors
 /// [`AuditError`].
 pub fn audit(lines: &[Supply]) -> Result<GlobalSupply, AuditError> {
-    let mut shards: BTreeMap<ShardId, &Supply> = BTreeMap::new();
+    let mut shards: SortedMap<ShardId, &Supply> = SortedMap::new();
     for line in lines {
         line.check()?;
         if shards.insert(line.shard, line).is_some() {
@@ -230,7 +228,7 @@ pub fn audit(lines: &[Supply]) -> Result<GlobalSupply, AuditError> {
 }
 
 fn check_cut(
-    shards: &BTreeMap<ShardId, &Supply>,
+    shards: &SortedMap<ShardId, &Supply>,
     to: ShardId,
     asset: AssetId,
     own: &AssetSupply,
@@ -281,7 +279,7 @@ pub(crate) struct Line {
     pub(crate) waiting: u128,
     /// Opening, minted and all received, as far as 128 bits go: no balance can be more.
     pub(crate) came_in: u128,
-    pub(crate) flows: BTreeMap<ShardId, Flow>,
+    pub(crate) flows: SortedMap<ShardId, Flow>,
 }
 
 /// A shard's running totals.
@@ -356,7 +354,7 @@ impl Book {
     }
 
     /// The line of every asset, with the sums of `accounts`.
-    pub(crate) fn supplies(&self, accounts: &impl Accounts) -> BTreeMap<AssetId, AssetSupply> {
+    pub(crate) fn supplies(&self, accounts: &impl Accounts) -> SortedMap<AssetId, AssetSupply> {
         let lines = self.0.iter().map(|(asset, line)| {
             let (available, held) = accounts.totals(*asset);
             let supply = AssetSupply {

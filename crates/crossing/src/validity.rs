@@ -1,9 +1,7 @@
 //! When an atomic transaction is well-formed, and who must have signed it (SH14).
 
-use std::collections::BTreeMap;
-
 use quorate_crypto::{SignatureError, identity};
-use quorate_types::{AssetId, ChainId, DomainTag, IdentityKey, ShardId};
+use quorate_types::{AssetId, ChainId, DomainTag, IdentityKey, ShardId, SortedMap};
 
 use crate::codec::count_of;
 use crate::limits::{CANCEL_KEYS_MAX, LEGS_MAX, OPERATION_BYTES_MAX, PARTICIPANTS_MAX};
@@ -63,7 +61,7 @@ impl AtomicTransaction {
 
     /// What is debited of an asset is credited, to the atom: SH18 rests on it.
     fn check_balance(&self) -> Result<(), TransactionError> {
-        let mut sums: BTreeMap<AssetId, (u128, u128)> = BTreeMap::new();
+        let mut sums: SortedMap<AssetId, (u128, u128)> = SortedMap::new();
         for participant in &self.participants {
             for leg in &participant.debits {
                 let debits = &mut sums.entry(leg.asset).or_default().0;

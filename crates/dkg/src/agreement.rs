@@ -33,9 +33,7 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
-use quorate_types::ValidatorIndex;
+use quorate_types::{SortedMap, ValidatorIndex};
 
 pub use message::{AgreementError, Message, ROUND_MAX};
 #[cfg(any(test, feature = "mutants"))]
@@ -101,9 +99,9 @@ pub struct Agreement {
     /// The current round, once started.
     round: Option<u32>,
     /// Every round of which there is a message, and those up to the current one.
-    rounds: BTreeMap<u32, Round>,
+    rounds: SortedMap<u32, Round>,
     /// Who finished with what, oneself included: the value, and after which round.
-    finished: BTreeMap<ValidatorIndex, (bool, Option<u32>)>,
+    finished: SortedMap<ValidatorIndex, (bool, Option<u32>)>,
     decided: Option<bool>,
     halted: bool,
 }
@@ -129,8 +127,8 @@ impl Agreement {
             },
             me,
             round: None,
-            rounds: BTreeMap::new(),
-            finished: BTreeMap::new(),
+            rounds: SortedMap::new(),
+            finished: SortedMap::new(),
             decided: None,
             halted: false,
         }

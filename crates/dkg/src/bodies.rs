@@ -1,8 +1,6 @@
 //! The dealings that a member holds, and those it asks its peers for.
 
-use std::collections::BTreeMap;
-
-use quorate_types::ValidatorIndex;
+use quorate_types::{SortedMap, ValidatorIndex};
 
 use crate::dealing::SignedDealing;
 use crate::io::DealingName;
@@ -37,10 +35,10 @@ struct Request {
 /// Dealings by name, each validated once.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Bodies {
-    held: BTreeMap<DealingName, Body>,
+    held: SortedMap<DealingName, Body>,
     /// Found invalid; the bytes are not kept.
     invalid: Vec<DealingName>,
-    requests: BTreeMap<DealingName, Request>,
+    requests: SortedMap<DealingName, Request>,
 }
 
 impl Bodies {

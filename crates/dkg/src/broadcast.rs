@@ -4,9 +4,7 @@
 //! e = ceil((n+f+1)/2) that fits any n: ready on e echoes or f + 1 readies, delivery on 2f + 1 readies. Who may echo
 //! what is for the owner to say. Large values are broadcast by their hash and fetched from those who echoed it.
 
-use std::collections::BTreeMap;
-
-use quorate_types::ValidatorIndex;
+use quorate_types::{SortedMap, ValidatorIndex};
 
 use crate::member_set::MemberSet;
 use crate::message::MessageError;
@@ -27,15 +25,15 @@ pub(crate) struct Thresholds {
 /// The echoes and readies of one broadcast, own ones included: what was sent is what the own index stands in.
 #[derive(Clone, Debug)]
 pub(crate) struct Broadcast<V> {
-    echoes: BTreeMap<V, MemberSet>,
-    readies: BTreeMap<V, MemberSet>,
+    echoes: SortedMap<V, MemberSet>,
+    readies: SortedMap<V, MemberSet>,
 }
 
 impl<V: Ord + Copy> Broadcast<V> {
     pub(crate) const fn new() -> Self {
         Self {
-            echoes: BTreeMap::new(),
-            readies: BTreeMap::new(),
+            echoes: SortedMap::new(),
+            readies: SortedMap::new(),
         }
     }
 
@@ -84,7 +82,7 @@ impl<V: Ord + Copy> Broadcast<V> {
 
     /// The value with most echoes and readies, for people: how many echoes and readies it has.
     pub(crate) fn progress(&self) -> (MemberSet, MemberSet) {
-        let most = |map: &BTreeMap<V, MemberSet>| {
+        let most = |map: &SortedMap<V, MemberSet>| {
             let sets = map.values().copied();
             sets.max_by_key(|set| set.len()).unwrap_or_default()
         };
@@ -93,7 +91,7 @@ impl<V: Ord + Copy> Broadcast<V> {
 }
 
 fn insert_once<V: Ord>(
-    map: &mut BTreeMap<V, MemberSet>,
+    map: &mut SortedMap<V, MemberSet>,
     from: ValidatorIndex,
     value: V,
 ) -> Result<(), MessageError> {
@@ -104,7 +102,7 @@ fn insert_once<V: Ord>(
     Ok(())
 }
 
-fn find<V: Copy>(map: &BTreeMap<V, MemberSet>, least: usize) -> Option<V> {
+fn find<V: Copy + Ord>(map: &SortedMap<V, MemberSet>, least: usize) -> Option<V> {
     let (value, _) = map.iter().find(|(_, set)| set.len() >= least)?;
     Some(*value)
 }

@@ -5,9 +5,7 @@
 //! Generation", S&P 2022): nobody knows it before an honest member reveals its share, which it does only once the round's
 //! output is bound.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{Blake3, CeremonyId, DomainTag, Encode, Signature, ValidatorIndex};
+use quorate_types::{Blake3, CeremonyId, DomainTag, Encode, Signature, SortedMap, ValidatorIndex};
 
 use crate::member_set::MemberSet;
 use crate::message::MessageError;
@@ -15,7 +13,7 @@ use crate::message::MessageError;
 /// The shares of one coin.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Coin {
-    shares: BTreeMap<ValidatorIndex, Signature>,
+    shares: SortedMap<ValidatorIndex, Signature>,
     /// The round has an output, so the own share may be revealed.
     pub(crate) wanted: bool,
     /// The own share is being made.

@@ -1,8 +1,6 @@
 //! The end of a key generation: shares of the certificate, and results that peers claim.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{DealingHash, Signature, TranscriptHash, ValidatorIndex};
+use quorate_types::{DealingHash, Signature, SortedMap, TranscriptHash, ValidatorIndex};
 
 use crate::io::DealingName;
 use crate::keys::Keys;
@@ -34,7 +32,7 @@ pub(crate) struct Completion {
     /// All accepted dealings, once every agreement decided and every body is here.
     pub(crate) dealings: Option<Vec<DealingName>>,
     pub(crate) own: Option<Own>,
-    shares: BTreeMap<ValidatorIndex, (TranscriptHash, Signature)>,
+    shares: SortedMap<ValidatorIndex, (TranscriptHash, Signature)>,
     pub(crate) combining: bool,
     claims: Vec<Claim>,
 }

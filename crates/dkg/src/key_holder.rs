@@ -1,11 +1,10 @@
 //! A member's secrets, and the work that is expensive or needs them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_crypto::pvss::{ChunkOpening, ChunkTable, Dealing, EncryptionSecret, Parallel};
 use quorate_crypto::{CombineError, IdentitySecret, ShareSecret, ThresholdPublic};
-use quorate_types::{Signature, TranscriptHash, ValidatorIndex};
+use quorate_types::{Signature, SortedMap, TranscriptHash, ValidatorIndex};
 use rand_core::CryptoRng;
 
 use crate::addition::Addition;
@@ -39,11 +38,11 @@ pub struct KeyHolder {
     me: ValidatorIndex,
     identity: Arc<IdentitySecret>,
     encryption: Arc<EncryptionSecret>,
-    dealings: BTreeMap<DealingName, Held>,
+    dealings: SortedMap<DealingName, Held>,
     /// What dealers gave with dealings that were not validated yet.
-    roots: BTreeMap<ValidatorIndex, Vec<u8>>,
+    roots: SortedMap<ValidatorIndex, Vec<u8>>,
     /// Low-lane keys by proposer.
-    coin_keys: BTreeMap<ValidatorIndex, ThresholdPublic>,
+    coin_keys: SortedMap<ValidatorIndex, ThresholdPublic>,
     sum: Option<Sum>,
     share: Option<ShareSecret>,
 }
@@ -84,9 +83,9 @@ impl KeyHolder {
             me,
             identity,
             encryption,
-            dealings: BTreeMap::new(),
-            roots: BTreeMap::new(),
-            coin_keys: BTreeMap::new(),
+            dealings: SortedMap::new(),
+            roots: SortedMap::new(),
+            coin_keys: SortedMap::new(),
             sum: None,
             share: None,
         })

@@ -1,8 +1,6 @@
 //! One member's proposal: its broadcast, the agreement on whether it is accepted, and that agreement's coins.
 
-use std::collections::BTreeMap;
-
-use quorate_types::ValidatorIndex;
+use quorate_types::{SortedMap, ValidatorIndex};
 
 use crate::agreement::Agreement;
 use crate::broadcast::{Broadcast, Thresholds};
@@ -19,7 +17,7 @@ pub(crate) struct Proposal {
     /// Whether it is accepted.
     pub(crate) agreement: Agreement,
     /// By round.
-    pub(crate) coins: BTreeMap<u32, Coin>,
+    pub(crate) coins: SortedMap<u32, Coin>,
 }
 
 impl Proposal {
@@ -28,7 +26,7 @@ impl Proposal {
             announced: None,
             broadcast: Broadcast::new(),
             agreement: Agreement::new(members, faults, me),
-            coins: BTreeMap::new(),
+            coins: SortedMap::new(),
         }
     }
 

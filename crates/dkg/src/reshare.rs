@@ -17,11 +17,10 @@ mod ready;
 pub use handover::Handover;
 pub use ready::{Ready, ReadyError};
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_crypto::pvss::{Dealing, Parallel};
-use quorate_types::ValidatorIndex;
+use quorate_types::{SortedMap, ValidatorIndex};
 
 use crate::ceremony::Ceremony;
 use crate::dealing::{DealingFault, SignedDealing};
@@ -32,7 +31,7 @@ use crate::ordered::SumError;
 pub struct Reshare {
     ceremony: Arc<Ceremony>,
     /// The first dealing that each dealer signed, valid or not: what a second one is compared with.
-    first: BTreeMap<ValidatorIndex, SignedHash>,
+    first: SortedMap<ValidatorIndex, SignedHash>,
     /// The dealers that count, in order.
     counted: Vec<ValidatorIndex>,
     /// Their dealings, until there are enough.
@@ -96,7 +95,7 @@ impl Reshare {
         }
         Ok(Self {
             ceremony,
-            first: BTreeMap::new(),
+            first: SortedMap::new(),
             counted: Vec::new(),
             dealings: Vec::new(),
             handover: None,

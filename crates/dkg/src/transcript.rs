@@ -1,13 +1,11 @@
 //! What a ceremony leaves behind: everything anybody needs to check it, and members to compute their shares.
 
-use std::collections::BTreeSet;
-
 use quorate_crypto::pvss::{ChunkTable, Dealing, EncryptionSecret, Parallel};
 use quorate_crypto::{KeysError, ShareSecret, SignatureError, ThresholdPublic};
 use quorate_types::limits::COMMITTEE_MAX;
 use quorate_types::{
     CeremonyId, CodecError, Decode, DomainTag, Encode, Genesis, Member, Reader, Sha256, Signature,
-    TranscriptHash, ValidatorIndex, decode_version, encode_list,
+    SortedSet, TranscriptHash, ValidatorIndex, decode_version, encode_list,
 };
 
 use crate::addition::Addition;
@@ -158,7 +156,7 @@ impl Transcript {
         if !(usize::from(least)..=usize::from(most)).contains(&found) {
             return Err(TranscriptError::Count { found, least, most });
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for SignedDealing { dealer, .. } in &self.dealings {
             let ascends = ceremony.is_reshare() || seen.last().is_none_or(|last| last < dealer);
             if !ascends || !seen.insert(*dealer) {

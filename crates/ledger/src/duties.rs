@@ -22,8 +22,8 @@ use quorate_dkg::{Keys, check_address};
 use quorate_types::limits::{COMMITTEE_MAX, COMMITTEE_MIN};
 use quorate_types::{
     CeremonyId, Committee, Deal, Decode, DomainTag, Duty, Encode, Enrol, Epoch, Height,
-    IdentityKey, Member, Ready, RejectCode, RulesNumber, Seats, Sha256, StateKey, Stop, TermStart,
-    ValidatorIndex,
+    IdentityKey, Member, Ready, RejectCode, RulesNumber, Seats, Sha256, SortedMap, StateKey, Stop,
+    TermStart, ValidatorIndex,
 };
 
 use self::going_on::{Looked, look, require_signed};
@@ -350,7 +350,7 @@ impl<'a> Duties<'a> {
 
     /// Whom a quorum of the sitting members name, if it does.
     fn agreed(&self) -> Option<Agreed> {
-        let mut names = BTreeMap::<Agreed, u16>::new();
+        let mut names = SortedMap::<Agreed, u16>::new();
         for member in self.sitting.indices() {
             if let Some(Named { seats, quorum, .. }) = self.read(piece::named(member)) {
                 let size = u16::try_from(seats.len()).unwrap_or(u16::MAX);

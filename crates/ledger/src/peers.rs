@@ -1,6 +1,6 @@
 //! The other shards of the network, and what transactions bring from them or for them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_crossing::limits::ATOMIC_BYTES_MAX;
@@ -13,7 +13,8 @@ use quorate_settlement::Joint;
 use quorate_types::limits::TRANSACTION_BYTES_MAX;
 use quorate_types::{
     AssetId, Body, Certificate, ChainId, Decode, Epoch, Genesis, HeaderHash, RejectCode,
-    RulesNumber, ShardId, ShardKey, Signature, SignedTransaction, ThresholdKey,
+    RulesNumber, ShardId, ShardKey, Signature, SignedTransaction, SortedMap, SortedSet,
+    ThresholdKey,
 };
 
 use crate::duties::epochs;
@@ -41,8 +42,8 @@ pub(crate) struct Peers {
     network: Network,
     /// Of each asset on all shards, the most that there can be.
     supplies: BTreeMap<AssetId, u128>,
-    shards: BTreeMap<ShardId, Peer>,
-    markets: BTreeSet<ShardId>,
+    shards: SortedMap<ShardId, Peer>,
+    markets: SortedSet<ShardId>,
 }
 
 /// What certificates of a shard say and verify under. Until the state has a fresh key of the shard's it is that of the network, which
@@ -133,7 +134,7 @@ impl Peers {
         if genesis.shard == ShardId::BEACON {
             return Ok(None);
         }
-        let mut shards = BTreeMap::new();
+        let mut shards = SortedMap::new();
         for shard in network.numbers().filter(|shard| *shard != genesis.shard) {
             let facts = network.shard(shard);
             let facts = facts.ok_or(LedgerError::PeerKey { shard })?;

@@ -1,6 +1,5 @@
 //! What a chain's genesis fixes about its transactions.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
@@ -9,7 +8,7 @@ use quorate_crypto::identity::KnownKeys;
 use quorate_types::limits::{ACCESS_MAX, DEPENDENCIES_MAX};
 use quorate_types::{
     AssetId, Body, ChainId, Committee, Epoch, Execution as Mode, Genesis, RejectCode, Round,
-    RulesNumber, ShardId, SignedTransaction, ThresholdKey, Transaction,
+    RulesNumber, ShardId, SignedTransaction, SortedSet, ThresholdKey, Transaction,
 };
 
 use crate::duties::Judge;
@@ -63,7 +62,7 @@ pub struct Rules {
     transfer_fee: u128,
     account_fee: u128,
     fee_asset: AssetId,
-    assets: BTreeSet<AssetId>,
+    assets: SortedSet<AssetId>,
     peers: Option<Arc<Peers>>,
     market: Option<MarketRules>,
 }

@@ -8,8 +8,8 @@ use quorate_crossing::{Crossing, Sealed};
 use quorate_settlement::check_entry;
 use quorate_types::{
     Account, AccountId, AccountLayout, AssetId, AssetInfo, Committee, Consent, Decode, Encode,
-    EntryKey, Hash32, Height, IdentityKey, Peaks, RulesNumber, ShardId, Sitting, SparseLeaf,
-    StateKey, StateProof,
+    EntryKey, Hash32, Height, IdentityKey, Peaks, RulesNumber, ShardId, Sitting, SortedMap,
+    SparseLeaf, StateKey, StateProof,
 };
 
 use crate::beacon::SharedBeacon;
@@ -439,7 +439,7 @@ impl Snapshot {
     /// # Errors
     /// [`LedgerError::Conservation`].
     pub fn check_conservation(&self) -> Result<(), LedgerError> {
-        let mut sums = BTreeMap::<AssetId, Option<u128>>::new();
+        let mut sums = SortedMap::<AssetId, Option<u128>>::new();
         let mut supplies = BTreeMap::new();
         let mut add = |asset: AssetId, amount: u128| {
             let sum = sums.entry(asset).or_insert(Some(0));

@@ -39,7 +39,6 @@ mod portfolio;
 mod robust;
 mod rounding;
 mod short;
-mod sorted;
 mod sums;
 mod svi;
 mod table;
@@ -74,7 +73,6 @@ pub use rounding::{
     FEE_RATE_SCALE, PRICE_LIMIT, QUANTITY_LIMIT, RangeError, SCALE, Transfer, ceil_atoms,
     check_price, check_quantity, fee, floor_atoms, value, value_numerator,
 };
-pub use sorted::search_sorted;
 pub use svi::{SVI_SCALE, Svi, SviError, SviParameters};
 pub use table::{ADD_ON_LIMIT, AddOn, CELL_LIMIT, Row, SCENARIOS_MAX, ScenarioTable, TableError};
 pub use verdict::{Verdict, is_risk_reducing, verdict};

@@ -5,12 +5,13 @@ mod draft;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use quorate_types::search_sorted;
+
 use crate::lane::{LaneScan, Side};
 use crate::portfolio::{
     CASH_LIMIT, Change, MarginError, PENDING_MAX, POSITIONS_MAX, Portfolio, index_of, within,
 };
 use crate::short::ShortChange;
-use crate::sorted::search_sorted;
 use crate::sums::{add_row, minimum};
 use crate::table::{AddOn, ScenarioTable};
 

@@ -1,10 +1,10 @@
 //! Who signed: the market asks, and somebody who may have verified before answers.
 
-use std::collections::BTreeMap;
-
 use quorate_crypto::{GroupKey, identity};
 use quorate_ethereum::Claim;
-use quorate_types::{DomainTag, IdentityKey, IdentitySignature, Signature, ThresholdKey};
+use quorate_types::{
+    DomainTag, IdentityKey, IdentitySignature, Signature, SortedMap, ThresholdKey,
+};
 
 /// Decides about signatures. Answers must be functions of the arguments, alike on all validators.
 ///
@@ -48,7 +48,7 @@ impl Authenticator for Believing {
 /// Verifies each signature when it is asked for.
 #[derive(Clone, Debug, Default)]
 pub struct Cryptography {
-    groups: BTreeMap<ThresholdKey, GroupKey>,
+    groups: SortedMap<ThresholdKey, GroupKey>,
 }
 
 impl Cryptography {

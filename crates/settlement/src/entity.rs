@@ -9,7 +9,6 @@ mod holds;
 mod instrument;
 mod order;
 mod parameters;
-mod sorted;
 
 use quorate_types::{CodecError, Decode};
 
@@ -24,7 +23,6 @@ pub(crate) use instrument::{decode_add_on, decode_contract, encode_add_on, encod
 pub use order::{Budget, Cancel, Cancels, Expiry, OrderFill};
 pub use parameters::{Clock, ParameterState, Parameters};
 pub use quorate_types::{BudgetKey, EntryKey, OrdersKey};
-pub use sorted::SortedMap;
 
 /// Checks that bytes are the canonical encoding of an entry's value, and that it belongs under its key.
 ///

@@ -39,15 +39,14 @@
 //! # Example
 //!
 //! ```
-//! use std::collections::BTreeMap;
 //! use quorate_settlement::{Asset, Facts, Market, Parameters};
-//! use quorate_types::{AssetId, ChainId, ShardId, ThresholdKey};
+//! use quorate_types::{AssetId, ChainId, ShardId, SortedMap, ThresholdKey};
 //!
 //! let quote = AssetId(1);
 //! let key = ThresholdKey([0; 96]);
 //! let facts = Facts { chain: ChainId([1; 32]), shard: ShardId(0), quote, bridge: key, governance: key };
-//! let assets = BTreeMap::from([(quote, Asset::new(6, None))]);
-//! let market = Market::new(facts, Parameters::default(), assets, BTreeMap::new())?;
+//! let assets = SortedMap::from([(quote, Asset::new(6, None))]);
+//! let market = Market::new(facts, Parameters::default(), assets, SortedMap::new())?;
 //!
 //! let restored = Market::restore(facts, market.entries())?;
 //! assert_eq!(restored.digest(), market.digest());
@@ -81,8 +80,7 @@ pub use claims::{GroupClaim, OwnerClaim};
 pub use entity::{
     Account, Asset, Budget, BudgetKey, Cancel, Cancels, Clock, Collateral, CurvePoint, Decision,
     Doubt, EntryKey, Ethereum, Expiry, Feed, FeedRound, FundingRate, Halt, Holds, Instrument, Life,
-    OrderFill, OrdersKey, ParameterState, Parameters, PeerOutcome, Position, SortedMap, Status,
-    check_entry,
+    OrderFill, OrdersKey, ParameterState, Parameters, PeerOutcome, Position, Status, check_entry,
 };
 pub use error::MarketError;
 pub use market::{

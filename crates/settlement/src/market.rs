@@ -39,7 +39,7 @@ use std::sync::Arc;
 
 use quorate_types::{
     AccountId, AssetId, ChainId, FeedId, Hash32, InstrumentId, RejectCode, RulesNumber, ShardId,
-    ThresholdKey,
+    SortedMap, ThresholdKey,
 };
 
 use crate::applied::{Applied, Context, Event};
@@ -86,8 +86,8 @@ pub struct Market {
     rules: RulesNumber,
     clock: Clock,
     parameters: ParameterState,
-    assets: BTreeMap<AssetId, Asset>,
-    feeds: Arc<BTreeMap<FeedId, Feed>>,
+    assets: SortedMap<AssetId, Asset>,
+    feeds: Arc<SortedMap<FeedId, Feed>>,
     instruments: Arc<BTreeMap<InstrumentId, Instrument>>,
     accounts: Accounts,
     sources: BTreeMap<u32, u64>,
@@ -149,8 +149,8 @@ impl Market {
     pub fn new(
         facts: Facts,
         parameters: Parameters,
-        assets: BTreeMap<AssetId, Asset>,
-        feeds: BTreeMap<FeedId, Feed>,
+        assets: SortedMap<AssetId, Asset>,
+        feeds: SortedMap<FeedId, Feed>,
     ) -> Result<Self, MarketError> {
         let parameters = ParameterState {
             current: parameters,

@@ -35,10 +35,9 @@ mod plan;
 mod step;
 mod trading;
 
-use std::collections::BTreeMap;
-
 use quorate_types::{
     AssetId, ChainId, FeedId, GenesisAsset, GenesisCollateral, GenesisFeed, MarketGenesis, ShardId,
+    SortedMap,
 };
 
 use crate::applied::Context;
@@ -102,7 +101,7 @@ impl Generator {
     /// None but for a span without length.
     pub fn market(&self) -> Result<Market, MarketError> {
         let span = self.plan.span();
-        let feeds = BTreeMap::from([(FEED, feed(&self.cast, span))]);
+        let feeds = SortedMap::from([(FEED, feed(&self.cast, span))]);
         Market::new(self.facts, parameters(span), assets(), feeds)
     }
 
@@ -121,7 +120,7 @@ impl Generator {
 
 /// The assets of a synthetic market.
 #[must_use]
-pub fn assets() -> BTreeMap<AssetId, Asset> {
+pub fn assets() -> SortedMap<AssetId, Asset> {
     let collateral = Collateral {
         feed: FEED,
         lot_atoms: 1_000_000,
@@ -129,7 +128,7 @@ pub fn assets() -> BTreeMap<AssetId, Asset> {
         haircut_initial_bp: 1_000,
         haircut_maintenance_bp: 500,
     };
-    BTreeMap::from([
+    SortedMap::from([
         (QUOTE, Asset::new(6, None)),
         (ETH, Asset::new(8, Some(collateral))),
     ])

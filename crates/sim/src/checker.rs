@@ -6,7 +6,7 @@ use bytes::Bytes;
 use quorate_sync::Blame;
 use quorate_types::{
     BlockId, BlockRef, Certificate, Commit, Evidence, FinalityShare, HeaderHash, Height,
-    RandomRound, Round, Rounds, Signature, ValidatorIndex,
+    RandomRound, Round, Rounds, Signature, SortedMap, ValidatorIndex,
 };
 
 use crate::convictions::{Convictions, Lie};
@@ -18,13 +18,13 @@ use crate::setup::Setup;
 #[derive(Debug)]
 pub(crate) struct Checker {
     honest: Vec<bool>,
-    commits: BTreeMap<Height, (BlockRef, u64, Vec<BlockId>)>,
-    headers: BTreeMap<Height, HeaderHash>,
-    certificates: BTreeMap<Height, Signature>,
+    commits: SortedMap<Height, (BlockRef, u64, Vec<BlockId>)>,
+    headers: SortedMap<Height, HeaderHash>,
+    certificates: SortedMap<Height, Signature>,
     /// The highest height certified in each validator's present boot.
     certified: Vec<Height>,
-    own_blocks: BTreeMap<(ValidatorIndex, Round), BlockId>,
-    shares: BTreeMap<(ValidatorIndex, Height), HeaderHash>,
+    own_blocks: SortedMap<(ValidatorIndex, Round), BlockId>,
+    shares: SortedMap<(ValidatorIndex, Height), HeaderHash>,
     /// How many blocks of each slot each honest validator has taken.
     taken: BTreeMap<(ValidatorIndex, Round, ValidatorIndex), BTreeSet<BlockId>>,
     /// Unique transactions that commits have output.
@@ -47,14 +47,14 @@ impl Checker {
         rounds: Option<Rounds>,
     ) -> Self {
         Self {
-            commits: BTreeMap::new(),
-            headers: BTreeMap::new(),
-            certificates: BTreeMap::new(),
+            commits: SortedMap::new(),
+            headers: SortedMap::new(),
+            certificates: SortedMap::new(),
             certified: vec![Height(0); honest.len()],
             convictions: vec![Convictions::default(); honest.len()],
             honest,
-            own_blocks: BTreeMap::new(),
-            shares: BTreeMap::new(),
+            own_blocks: SortedMap::new(),
+            shares: SortedMap::new(),
             taken: BTreeMap::new(),
             ordered: BTreeSet::new(),
             unique_transactions,

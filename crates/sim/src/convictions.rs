@@ -1,9 +1,10 @@
 //! What honest validators have found out about others, and whom they accuse of it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use quorate_types::{BlockId, BlockRef, Evidence, Height, Round, ValidatorIndex};
+use quorate_types::{
+    BlockId, BlockRef, Evidence, Height, Round, SortedMap, SortedSet, ValidatorIndex,
+};
 
 /// A lie that its author cannot deny.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,9 +31,9 @@ impl fmt::Display for Lie {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Convictions {
     /// The first block of each slot that its present boot accepted.
-    accepted: BTreeMap<(ValidatorIndex, Round), BlockId>,
-    found: BTreeSet<(ValidatorIndex, Lie)>,
-    convicted: BTreeSet<(ValidatorIndex, Lie)>,
+    accepted: SortedMap<(ValidatorIndex, Round), BlockId>,
+    found: SortedSet<(ValidatorIndex, Lie)>,
+    convicted: SortedSet<(ValidatorIndex, Lie)>,
 }
 
 impl Convictions {
@@ -61,12 +62,13 @@ impl Convictions {
     /// It starts again. What it was about to say when it died is lost, and the blocks that were not durable too.
     pub(crate) fn restart(&mut self) {
         self.accepted.clear();
-        self.found = &self.found & &self.convicted;
+        self.found.retain(|lie| self.convicted.contains(lie));
     }
 
     /// Who was found out and not convicted.
     pub(crate) fn let_go(&self) -> Option<(ValidatorIndex, Lie)> {
-        self.found.difference(&self.convicted).next().copied()
+        let mut found = self.found.iter().copied();
+        found.find(|lie| !self.convicted.contains(lie))
     }
 }
 

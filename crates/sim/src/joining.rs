@@ -4,14 +4,13 @@
 //! they send. Chunks that were taken are on disk, so that a crash amid joining loses none. The last step is the node's: what binds the
 //! validator goes to the end of the log, then one transaction replaces state, checkpoint and place in the log.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use quorate_ledger::{KeyRange, StateChunk};
 use quorate_store::disk::MemoryDisk;
 use quorate_store::wal::Wal;
 use quorate_sync::{CommitRecord, Download, Place, Point, Request, Tail, Trust};
-use quorate_types::{Certificate, Decode, Encode, Height, ValidatorIndex};
+use quorate_types::{Certificate, Decode, Encode, Height, SortedSet, ValidatorIndex};
 use quorate_validator::{Carried, Logged};
 
 use crate::failure::RestartError;
@@ -45,7 +44,7 @@ pub(crate) struct Joining {
     carried: Option<Carried>,
     searches: u32,
     /// Who has offered a point and had nothing of it.
-    idle: BTreeSet<ValidatorIndex>,
+    idle: SortedSet<ValidatorIndex>,
     stage: Stage,
 }
 
@@ -98,7 +97,7 @@ impl Joining {
             remains,
             trust: hub.setup.trust(),
             searches: 0,
-            idle: BTreeSet::new(),
+            idle: SortedSet::new(),
             stage: Stage::Search,
         }
     }
@@ -216,7 +215,7 @@ impl Joining {
     ) {
         let Some(peer) = offer.peers.get(asked).copied() else {
             // Nobody has all of it.
-            self.idle.extend(&offer.peers);
+            self.idle.extend(offer.peers.iter().copied());
             return;
         };
         let point = offer.place.header.height;
@@ -285,7 +284,7 @@ impl Joining {
                 download,
             };
         } else {
-            self.idle.extend(&offer.peers);
+            self.idle.extend(offer.peers.iter().copied());
         }
     }
 

@@ -4,11 +4,11 @@
 //! and the coin is the threshold coin. What is measured is what a client of one validator sees: from handing in a transaction
 //! to that validator's commit of it, and to the certificate of that commit's height.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use quorate_consensus::Leading;
-use quorate_types::{Commit, Execution, Height, RuleParameters, Timestamp, ValidatorIndex};
+use quorate_types::{
+    Commit, Execution, Height, RuleParameters, SortedMap, Timestamp, ValidatorIndex,
+};
 
 use crate::failure::Cause;
 use crate::mix::{FaultWeights, Mix};
@@ -229,7 +229,7 @@ pub(crate) struct Stopwatch {
     /// By number, less one.
     times: Vec<Option<Times>>,
     /// By validator and height, transactions of its own that wait for the certificate.
-    uncertified: BTreeMap<(ValidatorIndex, Height), Vec<usize>>,
+    uncertified: SortedMap<(ValidatorIndex, Height), Vec<usize>>,
     /// How many have no certificate yet.
     waiting: usize,
 }

@@ -8,11 +8,10 @@ mod forge;
 mod speech;
 mod tree;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_types::{
-    Block, BlockRef, Certificate, FinalityShare, Height, RandomShare, Round, Signature,
+    Block, BlockRef, Certificate, FinalityShare, Height, RandomShare, Round, Signature, SortedMap,
     ValidatorIndex,
 };
 use quorate_validator::Cryptography;
@@ -50,13 +49,13 @@ pub(crate) struct Liar {
     /// How many rounds it holds its blocks back.
     lateness: u64,
     /// The other blocks of own slots.
-    twins: BTreeMap<Round, Arc<Block>>,
+    twins: SortedMap<Round, Arc<Block>>,
     /// Blocks that it has made with its ally.
-    tree: BTreeMap<BlockRef, Arc<Block>>,
+    tree: SortedMap<BlockRef, Arc<Block>>,
     /// What is held back, and from whom.
-    withheld: BTreeMap<Round, Vec<(ValidatorIndex, Arc<Block>)>>,
+    withheld: SortedMap<Round, Vec<(ValidatorIndex, Arc<Block>)>>,
     /// A coin share of each of the last rounds, by somebody else.
-    heard: BTreeMap<Round, Signature>,
+    heard: SortedMap<Round, Signature>,
     largest_left: u32,
     far_left: u32,
     trees_left: u32,
@@ -67,8 +66,8 @@ pub(crate) struct Sight<'a> {
     pub(crate) setup: &'a Setup,
     /// The highest round that anybody has reached.
     pub(crate) highest: Round,
-    pub(crate) own_blocks: &'a BTreeMap<Round, Arc<Block>>,
-    pub(crate) certificates: &'a BTreeMap<Height, Arc<Certificate>>,
+    pub(crate) own_blocks: &'a SortedMap<Round, Arc<Block>>,
+    pub(crate) certificates: &'a SortedMap<Height, Arc<Certificate>>,
 }
 
 impl Liar {
@@ -100,13 +99,13 @@ impl Liar {
                 .map(|at| ValidatorIndex(u16::try_from(at).expect("below n")))
                 .collect(),
             lateness: *habits.pick(&[2, wave - 2, wave - 1, wave, wave + 1, rule.gc_depth]),
-            twins: BTreeMap::new(),
-            withheld: BTreeMap::new(),
-            heard: BTreeMap::new(),
+            twins: SortedMap::new(),
+            withheld: SortedMap::new(),
+            heard: SortedMap::new(),
             largest_left: LARGEST_BLOCKS,
             far_left: FAR_BLOCKS,
             trees_left: TREES,
-            tree: BTreeMap::new(),
+            tree: SortedMap::new(),
         }
     }
 
@@ -387,7 +386,7 @@ mod tests {
                 .cryptography(liar.me)
                 .propose(&Proposal::new(Round(5), parents(3)), 0, &[]);
         let block = block.expect("a valid block").shared();
-        let (own_blocks, certificates) = (BTreeMap::new(), BTreeMap::new());
+        let (own_blocks, certificates) = (SortedMap::new(), SortedMap::new());
         let sight = Sight {
             setup: &setup,
             highest: Round(5),

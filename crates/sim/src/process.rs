@@ -11,7 +11,7 @@ mod randomness;
 mod start;
 mod sync;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -21,8 +21,8 @@ use quorate_store::disk::MemoryDisk;
 use quorate_store::wal::{Position, Wal};
 use quorate_sync::Offers;
 use quorate_types::{
-    Block, BlockRef, Certificate, Commit, Decode, FinalityShare, Header, Height, Round, StateKey,
-    Timestamp, ValidatorIndex,
+    Block, BlockRef, Certificate, Commit, Decode, FinalityShare, Header, Height, Round, SortedMap,
+    SortedSet, StateKey, Timestamp, ValidatorIndex,
 };
 use quorate_validator::{Effect, Input, Job, Pool, Proof, Record, Validator};
 
@@ -67,7 +67,7 @@ pub(crate) struct Process {
     wal: Wal<MemoryDisk>,
     log: LogQueue,
     /// Where blocks are in the log.
-    positions: BTreeMap<BlockRef, Position>,
+    positions: SortedMap<BlockRef, Position>,
     ledger: Ledger,
     /// Points at which others can join.
     offers: Offers,
@@ -76,14 +76,14 @@ pub(crate) struct Process {
     /// A checkpoint that waits for its certificate, the log or the tables, with the records that must be durable before. While one
     /// does, there is no other.
     checkpoint: Option<(u64, Batch)>,
-    certificates: BTreeMap<Height, Arc<Certificate>>,
+    certificates: SortedMap<Height, Arc<Certificate>>,
     /// What the own block carries that is being built.
     building: Vec<Bytes>,
     /// Own shares of heights that are not certified here.
-    shares: BTreeMap<Height, FinalityShare>,
+    shares: SortedMap<Height, FinalityShare>,
     randomness: Randomness,
     /// Own blocks that may leave.
-    own_blocks: BTreeMap<Round, Arc<Block>>,
+    own_blocks: SortedMap<Round, Arc<Block>>,
     /// By author, the highest round held.
     held: Vec<Round>,
     /// Nothing at this round or below is of use here.
@@ -95,13 +95,13 @@ pub(crate) struct Process {
     /// The disk has no room: nothing more is signed, and nothing is taken from clients.
     disk_full: bool,
     /// Who sent it a share that does not verify.
-    known_liars: BTreeSet<(SharesOf, ValidatorIndex)>,
+    known_liars: SortedSet<(SharesOf, ValidatorIndex)>,
     /// It was started with less than it once had.
     lost: bool,
     /// A peer says that it no longer has the blocks that come next here.
     left_behind: bool,
     /// Peers that have proved to be ahead of where it can go block by block.
-    ahead: BTreeSet<ValidatorIndex>,
+    ahead: SortedSet<ValidatorIndex>,
 }
 
 /// What shares are of. Who lies about the one may be honest about the other.
@@ -591,7 +591,7 @@ impl Process {
             changes: std::mem::take(&mut self.unsaved.changes),
             headers: std::mem::take(&mut self.unsaved.headers),
             certificates: Vec::new(),
-            random: BTreeMap::new(),
+            random: SortedMap::new(),
             tail: self.offers.tail(),
             lowest: log_rounds.map_or(Round(0), |rounds| gc_round.back(rounds)),
         };

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use quorate_consensus::leaders;
-use quorate_types::{Block, BlockId, BlockRef, Commit, Height, Round, Signature, Timestamp};
+use quorate_types::{
+    Block, BlockId, BlockRef, Commit, Height, Round, Signature, SortedSet, Timestamp,
+};
 
 use crate::mix::Mix;
 use crate::options::SimOptions;
@@ -48,7 +50,7 @@ pub struct Recording {
 #[derive(Clone, Debug, Default)]
 struct Known {
     blocks: BTreeSet<BlockId>,
-    named: BTreeSet<Round>,
+    named: SortedSet<Round>,
     certified: Height,
 }
 

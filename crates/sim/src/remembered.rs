@@ -1,13 +1,13 @@
 //! Real cryptography whose verdicts a world remembers: what one validator has verified, no other has to verify again.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use quorate_consensus::{BlockError, Shares, VerifiedBlock};
 use quorate_types::{
     Block, FinalityShare, HeaderHash, Height, RandomRound, RandomShare, Round, Signature,
-    ValidatorIndex,
+    SortedMap, ValidatorIndex,
 };
 use quorate_validator::{
     Candidate, CandidateVerdict, CoinVerdict, Cryptography, Deceit, Proof, Proposal, ProposalError,
@@ -24,9 +24,9 @@ pub(crate) struct Remembered<C> {
 pub(crate) struct Memory {
     /// Blocks that verify, by their encoding.
     blocks: BTreeSet<Bytes>,
-    coins: BTreeMap<(Round, Shares), CoinVerdict>,
-    random: BTreeMap<(RandomRound, Shares), CoinVerdict>,
-    candidates: BTreeMap<(Height, HeaderHash, Shown), CandidateVerdict>,
+    coins: SortedMap<(Round, Shares), CoinVerdict>,
+    random: SortedMap<(RandomRound, Shares), CoinVerdict>,
+    candidates: SortedMap<(Height, HeaderHash, Shown), CandidateVerdict>,
 }
 
 /// What is shown for a header.

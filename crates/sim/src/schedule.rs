@@ -4,9 +4,9 @@
 //! it lets everything go. It may read every message and knows the round; where the cryptography is the stand-in it even knows
 //! the coins in advance, which is more than any real adversary does.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
-use quorate_types::{Block, Committee, Round, Timestamp, ValidatorIndex};
+use quorate_types::{Block, Committee, Round, SortedMap, Timestamp, ValidatorIndex};
 
 use crate::dice::Dice;
 use crate::event::Message;
@@ -93,8 +93,8 @@ pub(crate) struct Scheduler {
     /// When the last rounds were first seen.
     rounds: VecDeque<(Round, Timestamp)>,
     /// Whose blocks are kept back until when.
-    kept_back: BTreeMap<ValidatorIndex, (Round, Timestamp)>,
-    held: BTreeMap<u64, Held>,
+    kept_back: SortedMap<ValidatorIndex, (Round, Timestamp)>,
+    held: SortedMap<u64, Held>,
     tickets: u64,
 }
 
@@ -118,8 +118,8 @@ impl Scheduler {
             cuts,
             dice,
             rounds: VecDeque::new(),
-            kept_back: BTreeMap::new(),
-            held: BTreeMap::new(),
+            kept_back: SortedMap::new(),
+            held: SortedMap::new(),
             tickets: 0,
         }
     }
@@ -239,7 +239,7 @@ impl Scheduler {
     }
 
     /// Gives everything back.
-    pub(crate) fn release_all(&mut self) -> BTreeMap<u64, Held> {
+    pub(crate) fn release_all(&mut self) -> SortedMap<u64, Held> {
         std::mem::take(&mut self.held)
     }
 }

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use quorate_ledger::{KeyRange, StateChunk};
 use quorate_store::wal::Position;
 use quorate_sync::{CommitRecord, Point};
-use quorate_types::{Certificate, Header, Height, Peaks, RandomRound, Round, Signature, StateKey};
+use quorate_types::{
+    Certificate, Header, Height, Peaks, RandomRound, Round, Signature, SortedMap, StateKey,
+};
 
 use crate::dice::Dice;
 use crate::joining::Fetched;
@@ -25,7 +27,7 @@ pub(crate) struct Batch {
     pub(crate) headers: Vec<Header>,
     pub(crate) certificates: Vec<Arc<Certificate>>,
     /// Signatures of all rounds of randomness.
-    pub(crate) random: BTreeMap<RandomRound, Signature>,
+    pub(crate) random: SortedMap<RandomRound, Signature>,
     /// The commits that others need to join at the checkpoint.
     pub(crate) tail: Vec<Arc<CommitRecord>>,
     /// Blocks below this round are dropped.
@@ -37,9 +39,9 @@ pub(crate) struct Batch {
 pub(crate) struct Content {
     pub(crate) checkpoint: Option<(Vec<u8>, Header, Peaks)>,
     pub(crate) entries: BTreeMap<StateKey, Vec<u8>>,
-    pub(crate) headers: BTreeMap<Height, Header>,
-    pub(crate) certificates: BTreeMap<Height, Arc<Certificate>>,
-    pub(crate) random: BTreeMap<RandomRound, Signature>,
+    pub(crate) headers: SortedMap<Height, Header>,
+    pub(crate) certificates: SortedMap<Height, Arc<Certificate>>,
+    pub(crate) random: SortedMap<RandomRound, Signature>,
     /// Where the part of the log begins that belongs to the checkpoint, if it was joined at.
     pub(crate) replay_from: Option<Position>,
     pub(crate) tail: Vec<Arc<CommitRecord>>,
@@ -122,7 +124,7 @@ impl TablesModel {
     }
 
     /// Writes down all rounds of randomness, at once.
-    pub(crate) fn keep_random(&mut self, random: &BTreeMap<RandomRound, Signature>) {
+    pub(crate) fn keep_random(&mut self, random: &SortedMap<RandomRound, Signature>) {
         self.content.random.clone_from(random);
     }
 

@@ -11,7 +11,7 @@ mod measure;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use quorate_types::{Execution, Height, RandomRound, Round, Timestamp, ValidatorIndex};
+use quorate_types::{Execution, Height, RandomRound, Round, SortedSet, Timestamp, ValidatorIndex};
 
 use crate::checker::Checker;
 use crate::clients::Clients;
@@ -45,7 +45,7 @@ pub(crate) struct World {
     /// The last copy of each validator's disk.
     backups: Vec<Option<Remains>>,
     /// Who lost its disk and does not take part again yet.
-    forgetful: BTreeSet<ValidatorIndex>,
+    forgetful: SortedSet<ValidatorIndex>,
     clients: Clients,
     healed: Option<Healed>,
 }
@@ -105,7 +105,7 @@ impl World {
             hub,
             nodes,
             backups: (0..size).map(|_| None).collect(),
-            forgetful: BTreeSet::new(),
+            forgetful: SortedSet::new(),
             clients: Clients::default(),
             healed: None,
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_ledger::{ChunkError, KeyRange, StateChunk};
-use quorate_types::{CodecError, Decode, Hash32, ValidatorIndex};
+use quorate_types::{CodecError, Decode, Hash32, SortedMap, ValidatorIndex};
 
 /// Parts that the state is split into for several peers, once the first chunk shows that it is large.
 const PARTS: u8 = 16;
@@ -46,7 +46,7 @@ pub struct Download {
     /// What is missing: disjoint ranges, first key hash to last.
     missing: BTreeMap<Hash32, Hash32>,
     asked: BTreeMap<Hash32, ValidatorIndex>,
-    peers: BTreeMap<ValidatorIndex, Peer>,
+    peers: SortedMap<ValidatorIndex, Peer>,
     split: bool,
     #[cfg(any(test, feature = "mutants"))]
     trusting: bool,
@@ -65,7 +65,7 @@ impl Download {
             root,
             missing: BTreeMap::from([(all.first, all.last)]),
             asked: BTreeMap::new(),
-            peers: BTreeMap::new(),
+            peers: SortedMap::new(),
             split: false,
             #[cfg(any(test, feature = "mutants"))]
             trusting: false,

@@ -1,13 +1,11 @@
 //! What a chain's certificates verify under, for whoever has its genesis.
 
-use std::collections::BTreeMap;
-
 use quorate_crypto::{GroupKey, PointError};
 use quorate_ledger::Snapshot;
 use quorate_ledger::duties::Pieces;
 use quorate_ledger::duties::epochs::{Beacon, vouched};
 use quorate_types::{
-    Certificate, ChainId, Epoch, EpochProof, Genesis, ShardId, ShardKey, ThresholdKey,
+    Certificate, ChainId, Epoch, EpochProof, Genesis, ShardId, ShardKey, SortedMap, ThresholdKey,
 };
 
 /// What a genesis vouches for: the key of the chain's first committee, which later ones may have, and the beacon, which vouches for fresh
@@ -96,7 +94,7 @@ impl Root {
 #[derive(Clone, Debug)]
 pub struct Keys {
     first: ThresholdKey,
-    fresh: BTreeMap<Epoch, ThresholdKey>,
+    fresh: SortedMap<Epoch, ThresholdKey>,
 }
 
 impl Keys {
@@ -105,7 +103,7 @@ impl Keys {
     pub const fn one(key: ThresholdKey) -> Self {
         Self {
             first: key,
-            fresh: BTreeMap::new(),
+            fresh: SortedMap::new(),
         }
     }
 

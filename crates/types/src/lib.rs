@@ -42,6 +42,7 @@ mod next_committee;
 mod proof_bundle;
 mod randomness;
 mod receipt;
+mod sorted;
 mod state_proof;
 mod stop;
 mod transaction;
@@ -85,6 +86,7 @@ pub use proof_bundle::{
 };
 pub use randomness::{RandomShare, Rounds};
 pub use receipt::{Delta, Outcome, Receipt, RejectCode};
+pub use sorted::{SortedEntry, SortedMap, SortedSet, search_sorted};
 pub use state_proof::{
     EMPTY_STATE_ROOT, SparseLeaf, StateProof, StateProofError, internal_hash, leaf_hash,
     state_root_of,

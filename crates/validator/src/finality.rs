@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_consensus::Patience;
 use quorate_types::{
-    Certificate, Evidence, FinalityShare, Header, HeaderHash, Height, Signature, Timestamp,
-    ValidatorIndex,
+    Certificate, Evidence, FinalityShare, Header, HeaderHash, Height, Signature, SortedMap,
+    Timestamp, ValidatorIndex,
 };
 
 use crate::job::{Candidate, CandidateVerdict, Job, Proof};
@@ -57,9 +57,9 @@ struct Slot {
     /// The own header, once executed.
     header: Option<(HeaderHash, Header)>,
     /// The first share of each member.
-    shares: BTreeMap<ValidatorIndex, (HeaderHash, Signature)>,
+    shares: SortedMap<ValidatorIndex, (HeaderHash, Signature)>,
     /// Finished signatures that peers offered, not yet checked.
-    offered: BTreeMap<ValidatorIndex, (HeaderHash, Signature)>,
+    offered: SortedMap<ValidatorIndex, (HeaderHash, Signature)>,
     /// When a quorum's shares were there.
     quorum_at: Option<Timestamp>,
     /// The committee's signature over the own header.
@@ -353,7 +353,7 @@ impl Slot {
         if self.shares.len() < quorum {
             return None;
         }
-        let mut by_hash: BTreeMap<HeaderHash, Vec<(ValidatorIndex, Signature)>> = BTreeMap::new();
+        let mut by_hash: SortedMap<HeaderHash, Vec<(ValidatorIndex, Signature)>> = SortedMap::new();
         for (author, (hash, signature)) in &self.shares {
             by_hash
                 .entry(*hash)

@@ -22,9 +22,7 @@
 //! A vote needs no such care: the share over a height's header is the only one that execution can lead to, whatever was
 //! forgotten. Being lost, and the bound once it is known, are records of the log: a crash in between changes nothing.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{Round, ValidatorIndex};
+use quorate_types::{Round, SortedMap, ValidatorIndex};
 
 /// What a peer said of itself and of this validator when a connection was made. A validator that starts proposes nothing
 /// before it has enough of them; why, and how many, stands in `docs/adr/0010-amnesia-guard.md`.
@@ -45,7 +43,7 @@ pub(crate) struct Guard {
     lost: bool,
     open: bool,
     /// The latest of every peer since the start.
-    greetings: BTreeMap<ValidatorIndex, Greeting>,
+    greetings: SortedMap<ValidatorIndex, Greeting>,
 }
 
 impl Guard {
@@ -56,7 +54,7 @@ impl Guard {
             own: Round(0),
             lost,
             open: false,
-            greetings: BTreeMap::new(),
+            greetings: SortedMap::new(),
         }
     }
 

@@ -10,7 +10,9 @@
 use std::collections::BTreeMap;
 
 use quorate_consensus::Patience;
-use quorate_types::{RandomRound, RandomShare, Rounds, Signature, Timestamp, ValidatorIndex};
+use quorate_types::{
+    RandomRound, RandomShare, Rounds, Signature, SortedMap, Timestamp, ValidatorIndex,
+};
 
 use crate::job::{CoinVerdict, Job};
 use crate::step::{Effect, Input};
@@ -25,7 +27,7 @@ const ASK_AFTER: u64 = 2_000_000;
 #[derive(Debug, Default)]
 struct Slot {
     /// The first share of each member; none where it does not verify.
-    shares: BTreeMap<ValidatorIndex, Option<Signature>>,
+    shares: SortedMap<ValidatorIndex, Option<Signature>>,
     signature: Option<Signature>,
 }
 

@@ -9,11 +9,11 @@ use quorate_margin::SCALE;
 use quorate_settlement::{
     Account, Asset, Authenticator, Body, BudgetKey, Clock, Context, EntryKey, Facts, Fill,
     Instrument, Life, Market, MarketError, Operation, Order, Position, SignedOperation,
-    SignedOrder, Signer, SortedMap, fills_of,
+    SignedOrder, Signer, fills_of,
 };
 use quorate_types::{
     AccountId, AssetId, CodecError, Decode, DomainTag, Encode, FeedId, Height, IdentityKey,
-    IdentitySignature, InstrumentId, RejectCode, Round, Signature, ThresholdKey,
+    IdentitySignature, InstrumentId, RejectCode, Round, Signature, SortedMap, ThresholdKey,
 };
 
 use crate::limits::BATCH_LANE;
@@ -189,7 +189,7 @@ impl Copy {
 struct Entries {
     instruments: BTreeMap<InstrumentId, Instrument>,
     accounts: BTreeMap<AccountId, Account>,
-    assets: BTreeMap<AssetId, Asset>,
+    assets: SortedMap<AssetId, Asset>,
     rest: Vec<(EntryKey, Vec<u8>)>,
 }
 
@@ -198,7 +198,7 @@ impl Entries {
         let mut read = Self {
             instruments: BTreeMap::new(),
             accounts: BTreeMap::new(),
-            assets: BTreeMap::new(),
+            assets: SortedMap::new(),
             rest: Vec::new(),
         };
         for (key, bytes) in entries {
@@ -266,7 +266,7 @@ impl Entries {
 
     /// Leaves in each account what stands behind its positions, and makes the accounts on the other side.
     fn others(&mut self, facts: Facts) -> Vec<(AccountId, Account)> {
-        let mut sums: BTreeMap<InstrumentId, Position> = BTreeMap::new();
+        let mut sums: SortedMap<InstrumentId, Position> = SortedMap::new();
         for account in self.accounts.values_mut() {
             account.free = SortedMap::new();
             let held: Vec<_> = account

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_settlement::{Fill, SignedOrder};
-use quorate_types::{AccountId, Hash32, Height, InstrumentId};
+use quorate_types::{AccountId, Hash32, Height, InstrumentId, SortedMap};
 
 use crate::book::{Book, Place};
 use crate::limits::PAST_FILLS_MAX;
@@ -64,7 +64,7 @@ pub struct State {
     /// Batches on their way, by number.
     pub(crate) batches: BTreeMap<u64, Batched>,
     /// Derived from the rest, like all below.
-    pub(crate) books: BTreeMap<InstrumentId, Book>,
+    pub(crate) books: SortedMap<InstrumentId, Book>,
     /// Trades that are in no batch.
     pub(crate) loose: BTreeSet<u64>,
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::IdentitySecret;
 use quorate_settlement::{Facts, Market, MarketError, SignedOperation};
-use quorate_types::{AccountId, Hash32, Height, InstrumentId, RejectCode};
+use quorate_types::{AccountId, Hash32, Height, InstrumentId, RejectCode, SortedMap};
 
 use crate::copy::{Copy, View};
 use crate::record::Record;
@@ -32,7 +32,7 @@ pub struct Venue {
     /// When batches were handed in for the last time, in milliseconds.
     sent: BTreeMap<u64, u64>,
     /// How often each book changed.
-    changes: BTreeMap<InstrumentId, u64>,
+    changes: SortedMap<InstrumentId, u64>,
     /// Levels that changed since effects were taken.
     touched: BTreeSet<(InstrumentId, bool, i64)>,
     effects: Effects,
@@ -95,7 +95,7 @@ impl Venue {
             copy: None,
             ended: Height(0),
             sent: BTreeMap::new(),
-            changes: BTreeMap::new(),
+            changes: SortedMap::new(),
             touched: BTreeSet::new(),
             effects: Effects::default(),
         }
@@ -147,7 +147,7 @@ impl Venue {
     pub fn take_effects(&mut self, now_ms: u64) -> Effects {
         self.make_batches(now_ms);
         let touched = std::mem::take(&mut self.touched);
-        let mut books: BTreeMap<InstrumentId, BookChange> = BTreeMap::new();
+        let mut books: SortedMap<InstrumentId, BookChange> = SortedMap::new();
         for (instrument, is_buy, price) in touched {
             let change = books.entry(instrument).or_default();
             let book = self.state.books.get(&instrument);

@@ -1,11 +1,10 @@
 //! The first state: everything in it is checked, because people bring it.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_types::{
     Committee, Epoch, EpochOrigin, EpochRecord, EpochRecordHash, Height, IdentityKey, ShardId,
-    ShardKey,
+    ShardKey, SortedMap,
 };
 
 use super::Beacon;
@@ -86,7 +85,7 @@ impl<V: Verifier> Beacon<V> {
             assignment,
             turn: Turn::Resting,
             shards: terms.into_iter().map(Shard::new).collect(),
-            seats: BTreeMap::new(),
+            seats: SortedMap::new(),
         };
         Ok(Self::of(state, verifier))
     }

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use quorate_types::{
     CodecError, Committee, Decode, Encode, EncryptionKey, Epoch, EpochRecord, Hash32, HeaderHash,
-    Height, IdentityKey, Reader, ShardId, ShardKey, Stop, TermStart, codec_struct, decode_flag,
-    decode_map, decode_option, encode_flag, encode_list, encode_map, encode_option,
+    Height, IdentityKey, Reader, ShardId, ShardKey, SortedMap, Stop, TermStart, codec_struct,
+    decode_flag, decode_map, decode_option, encode_flag, encode_list, encode_map, encode_option,
 };
 
 use super::effect::Seat;
@@ -29,7 +29,7 @@ pub(super) struct State {
     pub(super) turn: Turn,
     pub(super) shards: Vec<Shard>,
     /// Who is to sit next, of shards that turn by themselves. Under the first rules there are none.
-    pub(super) seats: BTreeMap<ShardId, DrawnSeats>,
+    pub(super) seats: SortedMap<ShardId, DrawnSeats>,
 }
 
 /// The turn to the epoch after the newest record's.
@@ -113,7 +113,7 @@ pub(super) struct Stopped {
     /// What somebody has shown since.
     pub(super) last: Option<Last>,
     /// The highest height that each other shard has used.
-    pub(super) answers: BTreeMap<ShardId, Height>,
+    pub(super) answers: SortedMap<ShardId, Height>,
     /// Whether its committee has spoken since, and goes on by itself.
     pub(super) is_back: bool,
     /// Whom its own committee was told to make a key with. While others are drawn in their place, and until it is back.
@@ -198,7 +198,7 @@ impl Decode for State {
         }
         let shards = (0..parameters.shards).map(|_| Shard::decode(reader));
         let shards = shards.collect::<Result<Vec<_>, _>>()?;
-        let mut seats = BTreeMap::<ShardId, DrawnSeats>::new();
+        let mut seats = SortedMap::<ShardId, DrawnSeats>::new();
         let stops = shards.iter().filter_map(Shard::stop);
         let stops: Vec<Stop> = stops.collect();
         while reader.remaining() > stops.len() * Stop::LENGTH {
@@ -304,7 +304,7 @@ impl Encode for Stopped {
     fn encode(&self, out: &mut Vec<u8>) {
         self.since.encode(out);
         encode_option(self.last.as_ref(), out);
-        encode_map(&self.answers, out);
+        self.answers.encode(out);
         encode_flag(self.is_back, out);
         encode_option(self.told.as_ref(), out);
     }
@@ -315,7 +315,7 @@ impl Decode for Stopped {
         Ok(Self {
             since: Decode::decode(reader)?,
             last: decode_option(reader, "last certificate")?,
-            answers: decode_map(reader, "answers", SHARDS_MAX)?,
+            answers: SortedMap::decode(reader, "answers", SHARDS_MAX)?,
             is_back: decode_flag(reader, "return")?,
             told: decode_option(reader, "seats of before")?,
         })

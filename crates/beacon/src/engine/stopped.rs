@@ -4,12 +4,11 @@
 //! The rule is SH20. A shard may be slow, or cut off, and not lost. So nothing that anybody has used may be taken back, and whoever comes
 //! back goes on as ever, with its next key.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_types::{
     Certificate, Committee, Encode, Epoch, EpochRecordHash, Header, Height, IdentityKey, LastUsed,
-    ShardId, Stop, TermStart,
+    ShardId, SortedMap, Stop, TermStart,
 };
 
 use super::Beacon;
@@ -48,7 +47,7 @@ impl<V: Verifier> Beacon<V> {
                     state.stopped = Some(Stopped {
                         since: epoch,
                         last: None,
-                        answers: BTreeMap::new(),
+                        answers: SortedMap::new(),
                         is_back: false,
                         told,
                     });

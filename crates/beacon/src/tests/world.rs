@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use quorate_types::{
     Committee, CommitteeHash, EncryptionKey, Epoch, EpochRecord, Height, IdentityKey, Placement,
-    RulesNumber, ShardId, ShardKey, ThresholdKey,
+    RulesNumber, ShardId, ShardKey, SortedMap, SortedSet, ThresholdKey,
 };
 
 use super::Mutation;
@@ -98,7 +98,7 @@ pub(super) struct World {
     drawn_at: Option<u64>,
     record: EpochRecord,
     /// The beacon's epoch that each shard's next committee was drawn for.
-    turning: BTreeMap<ShardId, Epoch>,
+    turning: SortedMap<ShardId, Epoch>,
     next_identity: u32,
     next_key: u64,
     pub(super) stats: Stats,
@@ -127,8 +127,8 @@ impl World {
                 height: 0,
                 stalled_until: 0,
                 next: None,
-                consumed: BTreeMap::new(),
-                froze: BTreeSet::new(),
+                consumed: SortedMap::new(),
+                froze: SortedSet::new(),
                 newest: None,
                 anchored: None,
                 is_lost: false,
@@ -168,7 +168,7 @@ impl World {
             record,
             next_identity: 100,
             next_key: 1_000,
-            turning: BTreeMap::new(),
+            turning: SortedMap::new(),
             stats: Stats::default(),
         }
     }

@@ -1,13 +1,12 @@
 //! The one thread that owns the venue: it carries out what waits, makes all of it durable with one write, and only then says anything.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_node::time::unix_millis;
 use quorate_settlement::SignedOperation;
 use quorate_store::disk::OsDisk;
-use quorate_types::{AccountId, Hash32, Height, IdentityKey, Outcome};
+use quorate_types::{AccountId, Hash32, Height, IdentityKey, Outcome, SortedMap};
 use quorate_venue::message::{Channel, Request, Told, tell, tell_tickers};
 use quorate_venue::{Journal, JournalError, Refusal, Venue, View};
 use serde_json::Value;
@@ -68,7 +67,7 @@ impl Desk {
     /// Works until nobody is left who might ask.
     pub(super) fn work(mut self, mut inputs: mpsc::Receiver<Input>) -> Result<(), JournalError> {
         let mut group = Vec::with_capacity(GROUP);
-        let mut tickers = BTreeMap::new();
+        let mut tickers = SortedMap::new();
         while inputs.blocking_recv_many(&mut group, GROUP) > 0 {
             let now_ms = unix_millis();
             let (mut waiting, mut has_seen) = (Waiting::default(), false);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use quorate_types::{AssetId, Epoch, Hash32, ShardId};
+use quorate_types::{AssetId, Epoch, Hash32, ShardId, SortedMap};
 
 use super::Crossing;
 use super::atomic::{Signed, can_pay, ledger};
@@ -188,8 +188,8 @@ impl Crossing {
     }
 
     /// What all voters pay, if there can be so much.
-    fn paid_by_voters(&self, signed: &SignedAtomic) -> Option<BTreeMap<(AssetId, ShardId), u128>> {
-        let mut paid: BTreeMap<(AssetId, ShardId), u128> = BTreeMap::new();
+    fn paid_by_voters(&self, signed: &SignedAtomic) -> Option<SortedMap<(AssetId, ShardId), u128>> {
+        let mut paid: SortedMap<(AssetId, ShardId), u128> = SortedMap::new();
         let mut sums: BTreeMap<AssetId, u128> = BTreeMap::new();
         for voter in signed.transaction.voters() {
             for leg in &voter.debits {

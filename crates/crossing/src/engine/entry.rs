@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use quorate_types::{
     AccountId, AssetId, Blake3, CodecError, Decode, DomainTag, Encode, Hash32, Peaks, Reader,
-    ShardId, decode_map, encode_list, encode_map,
+    ShardId, SortedMap, decode_map, encode_list, encode_map,
 };
 
 use super::credits::{Arrived, Place};
@@ -311,7 +311,7 @@ impl Encode for Line {
         ] {
             amount.encode(out);
         }
-        encode_map(&self.flows, out);
+        self.flows.encode(out);
     }
 }
 
@@ -324,7 +324,7 @@ impl Decode for Line {
             suspended: Decode::decode(reader)?,
             waiting: Decode::decode(reader)?,
             came_in: Decode::decode(reader)?,
-            flows: decode_map(reader, "flows", SHARDS_MAX)?,
+            flows: SortedMap::decode(reader, "flows", SHARDS_MAX)?,
         })
     }
 }

@@ -1,10 +1,9 @@
 //! The participant of an atomic transaction: what the table of [`participant`](crate::participant) says, done to accounts, books
 //! and channels.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use quorate_types::{AssetId, Epoch, Hash32, ShardId};
+use quorate_types::{AssetId, Epoch, Hash32, ShardId, SortedMap};
 
 use super::Crossing;
 use super::atomic::{Signed, can_pay, ledger};
@@ -241,7 +240,7 @@ impl Crossing {
         legs: &[CreditLeg],
         events: &mut Vec<Event>,
     ) {
-        let mut by_asset: BTreeMap<AssetId, Option<Arrived>> = BTreeMap::new();
+        let mut by_asset: SortedMap<AssetId, Option<Arrived>> = SortedMap::new();
         for leg in legs {
             let arrived = by_asset.entry(leg.asset).or_insert_with(|| {
                 Some(Arrived {

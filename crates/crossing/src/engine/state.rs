@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_types::{
-    AccountId, AssetId, CodecError, Encode, Epoch, Hash32, Height, Peaks, ShardId,
+    AccountId, AssetId, CodecError, Encode, Epoch, Hash32, Height, Peaks, ShardId, SortedMap,
 };
 
 use super::Crossing;
@@ -155,7 +155,7 @@ impl Crossing {
         for (place, bytes) in entries {
             found.take(read(&place, bytes)?);
         }
-        let (mut outboxes, mut written) = (BTreeMap::new(), BTreeMap::new());
+        let (mut outboxes, mut written) = (BTreeMap::new(), SortedMap::new());
         let peers = options.peers();
         for peer in &peers {
             let whole = found.outbox(*peer);

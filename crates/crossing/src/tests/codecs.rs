@@ -1,10 +1,11 @@
 //! Encodings: one for each value, bounded, and no bytes make a decoder panic.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use proptest::prelude::*;
-use quorate_types::{AssetId, CodecError, Decode, Encode, Epoch, Hash32, Height, ShardId};
+use quorate_types::{
+    AssetId, CodecError, Decode, Encode, Epoch, Hash32, Height, ShardId, SortedMap,
+};
 
 use super::bench::*;
 use crate::limits::{BUNDLE_MESSAGES_MAX, CREDITS_MAX, MESSAGE_BYTES_MAX, PARTICIPANTS_MAX};
@@ -217,7 +218,7 @@ fn counts_above_their_limits_are_refused_before_anything_is_read() {
 fn other_spellings_are_refused() {
     let mut line = supply();
     let (asset, row) = line.assets.pop_first().unwrap();
-    line.assets = BTreeMap::from([(AssetId(9), row.clone()), (asset, row)]);
+    line.assets = SortedMap::from([(AssetId(9), row.clone()), (asset, row)]);
     let bytes = line.to_bytes();
     assert_eq!(Supply::from_bytes(&bytes), Ok(line));
     let mut unsorted = transaction(1, 5, &[(2, 2, 10), (3, 3, 20)], &[(1, 1, 30)]);

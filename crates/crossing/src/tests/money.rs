@@ -1,8 +1,6 @@
 //! Conservation lines, caps and anchors.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{Encode, Epoch, Hash32, Height, ShardId};
+use quorate_types::{Encode, Epoch, Hash32, Height, ShardId, SortedMap};
 
 use super::bench::*;
 use crate::options::Mutation;
@@ -12,7 +10,7 @@ use crate::*;
 fn capped(mutation: Option<Mutation>) -> (Shard, Shard) {
     let one = Shard::new(4, 1, &[(1, GOLD, 1000)]);
     let mut options = Options::new(network(4), ShardId(2));
-    options.caps = BTreeMap::from([((ShardId(1), GOLD), 10)]);
+    options.caps = SortedMap::from([((ShardId(1), GOLD), 10)]);
     options.mutation = mutation;
     let two = Shard::with(options, &[(11, GOLD, 0), (12, GOLD, 0)]);
     (one, two)

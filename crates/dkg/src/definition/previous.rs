@@ -1,12 +1,10 @@
 //! What a ceremony is for, and the keys it starts from.
 
-use std::collections::BTreeMap;
-
 use quorate_crypto::{KeysError, ThresholdPublic};
 use quorate_types::limits::{COMMITTEE_MAX, COMMITTEE_MIN};
 use quorate_types::{
-    CodecError, Decode, Encode, IdentityKey, Member, Reader, ThresholdKey, TranscriptHash,
-    ValidatorIndex, encode_list,
+    CodecError, Decode, Encode, IdentityKey, Member, Reader, SortedMap, ThresholdKey,
+    TranscriptHash, ValidatorIndex, encode_list,
 };
 
 use super::{ChainPlan, least_quorum};
@@ -122,7 +120,7 @@ pub(super) fn check_size(members: usize) -> Option<u16> {
 pub(super) fn first_duplicate<T: Ord>(
     values: impl Iterator<Item = T>,
 ) -> Option<(ValidatorIndex, ValidatorIndex)> {
-    let mut seen = BTreeMap::new();
+    let mut seen = SortedMap::new();
     for (value, second) in values.zip((0..).map(ValidatorIndex)) {
         if let Some(first) = seen.insert(value, second) {
             return Some((first, second));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry as Slot;
 
 use quorate_types::limits::LANES_MAX;
-use quorate_types::{AccountId, AssetId, TransactionId};
+use quorate_types::{AccountId, AssetId, SortedMap, TransactionId};
 
 use super::{AdmissionError, AdmissionLimits};
 
@@ -20,8 +20,8 @@ pub(crate) struct Reservations {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Pending {
     count: usize,
-    lanes: BTreeMap<u16, PendingLane>,
-    debits: BTreeMap<AssetId, u128>,
+    lanes: SortedMap<u16, PendingLane>,
+    debits: SortedMap<AssetId, u128>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -158,22 +158,20 @@ impl Pending {
 
     /// Forgets a reservation. `next` is the number that the state has the lane at.
     fn remove(&mut self, reservation: &Reservation, next: u64) {
-        if let Slot::Occupied(mut slot) = self.lanes.entry(reservation.lane) {
-            let lane = slot.get_mut();
+        if let Some(lane) = self.lanes.get_mut(&reservation.lane) {
             lane.numbers.remove(&reservation.sequence);
             if reservation.sequence >= next {
                 lane.held_below = lane.held_below.min(reservation.sequence);
             }
             if lane.numbers.is_empty() {
-                slot.remove();
+                self.lanes.remove(&reservation.lane);
             }
         }
         for (asset, sum) in &reservation.debits {
-            if let Slot::Occupied(mut slot) = self.debits.entry(*asset) {
-                let rest = slot.get().saturating_sub(*sum);
-                *slot.get_mut() = rest;
-                if rest == 0 {
-                    slot.remove();
+            if let Some(rest) = self.debits.get_mut(asset) {
+                *rest = rest.saturating_sub(*sum);
+                if *rest == 0 {
+                    self.debits.remove(asset);
                 }
             }
         }

@@ -7,7 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use quorate_crypto::pvss::{Dealing, Sequential};
 use quorate_dkg::{DealingName, Previous, Recipient, Sum, Terms};
 use quorate_types::{
-    Blake3, CeremonyId, Committee, DealingHash, Decode, DomainTag, TranscriptHash, ValidatorIndex,
+    Blake3, CeremonyId, Committee, DealingHash, Decode, DomainTag, SortedMap, TranscriptHash,
+    ValidatorIndex,
 };
 
 use super::record::{Ceremony, Makers, piece};
@@ -31,7 +32,7 @@ pub struct Case(Arc<Known>);
 struct Known {
     id: CeremonyId,
     terms: Terms,
-    dealings: Mutex<BTreeMap<DealingName, Verdict>>,
+    dealings: Mutex<SortedMap<DealingName, Verdict>>,
     /// The dealings that were last added up, and what came of it.
     sum: Mutex<Option<Added>>,
 }

@@ -1,9 +1,7 @@
 //! Who works for the chain: every hundred heights it is noted whose blocks the commit has. By that the sitting members share what the term
 //! has collected in fees.
 
-use std::collections::BTreeSet;
-
-use quorate_types::{AccountId, Decode, RulesNumber, ValidatorIndex};
+use quorate_types::{AccountId, Decode, RulesNumber, SortedSet, ValidatorIndex};
 
 use super::record::{Work, piece};
 use super::{Duties, Pieces};
@@ -14,7 +12,7 @@ const SHARED_FROM: RulesNumber = RulesNumber(2);
 
 impl Duties<'_> {
     /// Notes who has a block in a commit at which it is looked.
-    pub(crate) fn note_work(&mut self, authors: &BTreeSet<ValidatorIndex>) {
+    pub(crate) fn note_work(&mut self, authors: &SortedSet<ValidatorIndex>) {
         let known: Option<Work> = self.read(piece::WORK);
         let mut work = known.unwrap_or_default().0;
         work.resize(self.sitting.size().into(), 0);

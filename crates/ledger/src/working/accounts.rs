@@ -1,10 +1,12 @@
 //! The accounts that a commit touches, and what the shard has of each asset.
 
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry as Slot;
-use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crossing::{Accounts as Balances, AccountsError};
-use quorate_types::{Account, AccountId, AccountLayout, AssetId, Delta, Height};
+use quorate_types::{
+    Account, AccountId, AccountLayout, AssetId, Delta, Height, SortedMap, SortedSet,
+};
 
 use crate::error::LedgerError;
 use crate::state::{Entry, Snapshot};
@@ -14,7 +16,7 @@ pub(crate) struct Accounts<'a> {
     base: &'a Snapshot,
     touched: BTreeMap<AccountId, Touched<'a>>,
     /// What came from other shards less what went there, by asset; an atomic transaction's own legs are in it too.
-    moved: BTreeMap<AssetId, i128>,
+    moved: SortedMap<AssetId, i128>,
     /// What is held on all accounts.
     held: BTreeMap<AssetId, u128>,
     /// Changes of free balances since they were last taken, for receipts.
@@ -32,7 +34,7 @@ impl<'a> Accounts<'a> {
         Self {
             base,
             touched: BTreeMap::new(),
-            moved: BTreeMap::new(),
+            moved: SortedMap::new(),
             held,
             changes: BTreeMap::new(),
         }
@@ -109,9 +111,9 @@ impl<'a> Accounts<'a> {
         self,
         fee_asset: AssetId,
         fees: i128,
-    ) -> Result<(Vec<Entry>, BTreeMap<AssetId, i128>), LedgerError> {
+    ) -> Result<(Vec<Entry>, SortedMap<AssetId, i128>), LedgerError> {
         let mut entries = Vec::with_capacity(self.touched.len() + 1);
-        let mut sums = BTreeMap::from([(fee_asset, Some(fees))]);
+        let mut sums = SortedMap::from([(fee_asset, Some(fees))]);
         let layout = AccountLayout::under(self.base.rules_number());
         for (id, touched) in self.touched {
             if touched.before == Some(&touched.account) {
@@ -270,7 +272,7 @@ pub(crate) fn set(balances: &mut BTreeMap<AssetId, u128>, asset: AssetId, balanc
 
 /// Adds to each asset's sum what changed in an account. `None` is a sum out of range.
 fn add_changes(
-    sums: &mut BTreeMap<AssetId, Option<i128>>,
+    sums: &mut SortedMap<AssetId, Option<i128>>,
     before: Option<&Account>,
     after: &Account,
 ) {
@@ -278,7 +280,7 @@ fn add_changes(
         let both = account.free_of(asset).checked_add(account.held_of(asset));
         both.and_then(signed)
     };
-    let assets: BTreeSet<AssetId> = before
+    let assets: SortedSet<AssetId> = before
         .into_iter()
         .chain([after])
         .flat_map(|account| account.free.keys().chain(account.held.keys()).copied())

@@ -2,13 +2,12 @@
 //!
 //! One endpoint may lie, so a member is done with a report when more than a third of them say that the beacon is.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quorate_beacon::Operation;
 use quorate_rpc::beacon::v1::GetBeaconResponse;
 use quorate_rpc::{ErrorReason, reason_of};
-use quorate_types::{Encode, Epoch, IdentityKey, ShardId};
+use quorate_types::{Encode, Epoch, IdentityKey, ShardId, SortedMap, SortedSet};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -38,7 +37,7 @@ pub(crate) struct Reports {
     remotes: Vec<Remote>,
     convictions: watch::Receiver<Vec<Conviction>>,
     /// Endpoints that say that the beacon is done with somebody.
-    over: BTreeMap<IdentityKey, BTreeSet<usize>>,
+    over: SortedMap<IdentityKey, SortedSet<usize>>,
 }
 
 impl Reports {
@@ -54,7 +53,7 @@ impl Reports {
             shard,
             remotes,
             convictions,
-            over: BTreeMap::new(),
+            over: SortedMap::new(),
         }
     }
 
@@ -144,11 +143,11 @@ impl Reports {
 }
 
 fn is_over(
-    over: &BTreeMap<IdentityKey, BTreeSet<usize>>,
+    over: &SortedMap<IdentityKey, SortedSet<usize>>,
     identity: &IdentityKey,
     endpoints: usize,
 ) -> bool {
-    let said = over.get(identity).map_or(0, BTreeSet::len);
+    let said = over.get(identity).map_or(0, SortedSet::len);
     said > endpoints / 3
 }
 

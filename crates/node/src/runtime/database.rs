@@ -10,7 +10,6 @@ mod import;
 mod prune;
 mod verify;
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -26,7 +25,7 @@ use quorate_store::wal::WalError;
 use quorate_sync::{Keys, Root, words};
 use quorate_types::{
     BlockRef, Certificate, Encode, Epoch, EpochProof, Genesis, Header, Height, IdentityKey,
-    StateKey,
+    SortedMap, StateKey,
 };
 use quorate_validator::LoggedError;
 
@@ -327,7 +326,7 @@ struct Chain<'a> {
     previous: Option<Header>,
     next: Height,
     /// Where committees of fresh keys began, or not below it, by the beacon's words.
-    begun: BTreeMap<Epoch, Height>,
+    begun: SortedMap<Epoch, Height>,
     /// Certificates that are not verified yet.
     waiting: Vec<Certificate>,
 }

@@ -1,7 +1,6 @@
 //! What this validator does about the next committee: it orders what names one, and consents to the one that its operator has
 //! signed for.
 
-use std::collections::BTreeMap;
 use std::sync::MutexGuard;
 
 use bytes::Bytes;
@@ -9,7 +8,7 @@ use quorate_files::seat;
 use quorate_ledger::duties::{self, epochs};
 use quorate_types::{
     CeremonyId, Commit, Consent, Consenting, Decode, Duty, Encode, Hash32, Height, IdentityKey,
-    NextCommittee, RejectCode, ShardId, TermStart, TransactionId, ValidatorIndex,
+    NextCommittee, RejectCode, ShardId, SortedMap, TermStart, TransactionId, ValidatorIndex,
 };
 
 use super::shared::Shared;
@@ -46,7 +45,7 @@ pub(crate) struct Naming {
     /// The name that was taken from a client and is not ordered yet. One at a time: nobody pays for them.
     waiting: Option<TransactionId>,
     /// What was last brought of each kind for the committee's change, and when.
-    brought: BTreeMap<Kind, (TransactionId, Height)>,
+    brought: SortedMap<Kind, (TransactionId, Height)>,
     /// The committee that this validator has last consented to, and when.
     consented: Option<(Hash32, Height)>,
     /// The last one that it has not: people are told once.

@@ -6,14 +6,13 @@
 //! have got newer blocks of the validator meanwhile. Why, and what that leaves open, stands in
 //! `docs/adr/0032-one-process-for-an-identity.md`.
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
 use quorate_files::{Audience, Existing, write_file};
-use quorate_types::{Committee, Evidence, Round, Timestamp, ValidatorIndex};
+use quorate_types::{Committee, Evidence, Round, SortedMap, Timestamp, ValidatorIndex};
 
 use super::error::NodeError;
 use super::shared::Shared;
@@ -71,8 +70,8 @@ impl Rival {
                 others_needed: usize::from(committee.quorum()) - 1,
                 faults: usize::from(committee.faults()),
                 patience: PATIENCE + process % PATIENCE,
-                first: BTreeMap::new(),
-                taken: BTreeMap::new(),
+                first: SortedMap::new(),
+                taken: SortedMap::new(),
                 since: None,
             }),
         }
@@ -122,9 +121,9 @@ struct Greetings {
     /// How long to wait for a place that nobody uses. No two processes wait equally long, so that one of them gets it.
     patience: u64,
     /// What each peer had of this validator when it first greeted this process.
-    first: BTreeMap<ValidatorIndex, Round>,
+    first: SortedMap<ValidatorIndex, Round>,
     /// Peers at which another process has the place, and whether they have got newer blocks since.
-    taken: BTreeMap<ValidatorIndex, bool>,
+    taken: SortedMap<ValidatorIndex, bool>,
     /// Since when there are any.
     since: Option<Timestamp>,
 }
@@ -247,8 +246,8 @@ mod tests {
             others_needed: 2,
             faults: 1,
             patience: PATIENCE,
-            first: BTreeMap::new(),
-            taken: BTreeMap::new(),
+            first: SortedMap::new(),
+            taken: SortedMap::new(),
             since: None,
         }
     }

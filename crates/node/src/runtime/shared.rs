@@ -3,7 +3,7 @@
 mod latencies;
 mod work;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -19,7 +19,7 @@ use quorate_store::tables::{Batch, Tables};
 use quorate_sync::{Term, Trust};
 use quorate_types::{
     Certificate, Commit, Committee, Evidence, FinalityShare, Genesis, Header, Height, Round,
-    RulesNumber, SignedHead, Timestamp, ValidatorIndex,
+    RulesNumber, SignedHead, SortedMap, SortedSet, Timestamp, ValidatorIndex,
 };
 use quorate_validator::{Cryptography, Effect, Input, Pool, Record, Verification};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -156,9 +156,9 @@ pub(crate) struct Shared {
     /// When something last came from each peer, in microseconds since the start; 0 if nothing did.
     pub(crate) heard: Vec<AtomicU64>,
     /// Peers that have proved to be so far ahead that this node would join there.
-    pub(crate) ahead: Mutex<BTreeSet<ValidatorIndex>>,
+    pub(crate) ahead: Mutex<SortedSet<ValidatorIndex>>,
     /// Why the last connection to a peer ended, for operators.
-    pub(crate) peer_errors: Mutex<BTreeMap<ValidatorIndex, String>>,
+    pub(crate) peer_errors: Mutex<SortedMap<ValidatorIndex, String>>,
     pub(crate) peer_addresses: Vec<String>,
     pub(crate) data_dir: PathBuf,
     pub(crate) genesis_header: Header,

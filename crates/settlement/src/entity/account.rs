@@ -3,10 +3,9 @@
 use quorate_types::limits::{ASSETS_MAX, LANES_MAX};
 use quorate_types::{
     AccountId, AssetId, CodecError, Decode, Encode, IdentityKey, InstrumentId, Reader, Round,
-    codec_struct, decode_version,
+    SortedMap, codec_struct, decode_version,
 };
 
-use super::sorted::SortedMap;
 use crate::limits::POSITIONS_MAX;
 
 /// An account.

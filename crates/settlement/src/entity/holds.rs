@@ -1,9 +1,7 @@
 //! What is held for atomic transactions with other shards.
 
 use quorate_types::limits::ASSETS_MAX;
-use quorate_types::{AssetId, CodecError, Decode, Encode, Reader, decode_version};
-
-use super::sorted::SortedMap;
+use quorate_types::{AssetId, CodecError, Decode, Encode, Reader, SortedMap, decode_version};
 
 /// What of an account's free balances is held for atomic transactions that other shards decide. It stands beside the account,
 /// since few accounts ever have any.

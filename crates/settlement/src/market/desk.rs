@@ -113,7 +113,8 @@ impl Market {
             match key {
                 EntryKey::Clock => self.clock = desk.clock,
                 EntryKey::Asset(id) => {
-                    self.assets.extend(desk.assets.remove_entry(&id));
+                    let asset = desk.assets.remove(&id);
+                    self.assets.extend(asset.map(|asset| (id, asset)));
                 }
                 EntryKey::Source(source) => {
                     self.sources.extend(desk.sources.remove_entry(&source));

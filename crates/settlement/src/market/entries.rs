@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate_types::{AccountId, Blake3, CodecError, Decode, DomainTag, Encode, Hash32};
+use quorate_types::{AccountId, Blake3, CodecError, Decode, DomainTag, Encode, Hash32, SortedMap};
 
 use super::accounts::Slot;
 use super::{Facts, Market, Timer};
@@ -112,12 +112,7 @@ impl Market {
             current: crate::entity::Parameters::default(),
             next: None,
         };
-        let mut market = Self::bare(
-            facts,
-            parameters,
-            std::collections::BTreeMap::new(),
-            std::collections::BTreeMap::new(),
-        );
+        let mut market = Self::bare(facts, parameters, SortedMap::new(), SortedMap::new());
         let mut seen = BTreeSet::new();
         for (key, bytes) in entries {
             if !seen.insert(key) {

@@ -1,8 +1,6 @@
 //! The market that a chain starts with.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{Allocation, EntryKey, Genesis, GenesisFeed, MarketGenesis};
+use quorate_types::{Allocation, EntryKey, Genesis, GenesisFeed, MarketGenesis, SortedMap};
 
 use super::accounts::Slot;
 use super::{Facts, Market};
@@ -35,7 +33,7 @@ impl Market {
             return Err(MarketError::NoMarket);
         };
         let listed = genesis.assets.iter();
-        let mut assets: BTreeMap<_, _> = listed
+        let mut assets: SortedMap<_, _> = listed
             .map(|asset| (asset.id, Asset::new(asset.decimals, None)))
             .collect();
         for collateral in &settings.collateral {
@@ -77,7 +75,7 @@ impl Market {
     }
 }
 
-fn feeds(settings: &MarketGenesis) -> BTreeMap<quorate_types::FeedId, Feed> {
+fn feeds(settings: &MarketGenesis) -> SortedMap<quorate_types::FeedId, Feed> {
     let feed = |feed: &GenesisFeed| Feed {
         key: feed.key,
         grid_step: feed.grid_step,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_margin::{ADD_ON_LIMIT, AddOn, FACTOR_LIMIT, Grid};
-use quorate_types::{ChainId, RejectCode, RulesNumber, ShardId, Signature};
+use quorate_types::{ChainId, RejectCode, RulesNumber, ShardId, Signature, SortedMap};
 
 use super::{Facts, Market, is_over};
 use crate::authentic::Authenticator;
@@ -112,8 +112,8 @@ impl Market {
     pub(super) fn bare(
         facts: Facts,
         parameters: ParameterState,
-        assets: BTreeMap<AssetId, Asset>,
-        feeds: BTreeMap<FeedId, Feed>,
+        assets: SortedMap<AssetId, Asset>,
+        feeds: SortedMap<FeedId, Feed>,
     ) -> Self {
         Self {
             facts,

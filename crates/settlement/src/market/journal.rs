@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use quorate_types::{AccountId, AssetId, FeedId, Hash32, InstrumentId, RejectCode};
+use quorate_types::{AccountId, AssetId, FeedId, Hash32, InstrumentId, RejectCode, SortedMap};
 
 use super::accounts::Slot;
 use super::{Market, Timer};
 use crate::applied::{Applied, BalanceDelta, Bucket};
 use crate::entity::{
     Account, Asset, Budget, BudgetKey, Cancels, Clock, Decision, Doubt, EntryKey, Ethereum, Expiry,
-    Feed, Holds, Instrument, OrderFill, OrdersKey, ParameterState, Position, SortedMap,
+    Feed, Holds, Instrument, OrderFill, OrdersKey, ParameterState, Position,
 };
 
 /// Copies of accounts whose memory is kept for the next ones.

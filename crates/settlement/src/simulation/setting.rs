@@ -1,13 +1,12 @@
 //! The market that simulations and tests start from: one quote asset, two collateral assets with feeds, one that is none.
 
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use quorate_ethereum::mock::Mock;
 use quorate_margin::{AddOn, Contract, SVI_SCALE, SviParameters, Terms};
 use quorate_types::{
     AccountId, AssetId, ChainId, DomainTag, FeedId, IdentityKey, InstrumentId, Round, ShardId,
-    ThresholdKey,
+    SortedMap, ThresholdKey,
 };
 
 use super::stamps::Stamps;
@@ -83,7 +82,7 @@ impl Setting {
             haircut_initial_bp: 1_000,
             haircut_maintenance_bp: 500,
         };
-        let assets = BTreeMap::from([
+        let assets = SortedMap::from([
             (QUOTE, Asset::new(6, None)),
             (ETH, Asset::new(8, Some(collateral(ETH_FEED, 10_000)))),
             (BTC, Asset::new(8, Some(collateral(BTC_FEED, 1_000)))),
@@ -100,7 +99,7 @@ impl Setting {
             last: None,
             halt: None,
         };
-        let feeds = BTreeMap::from([(ETH_FEED, feed(11)), (BTC_FEED, feed(12))]);
+        let feeds = SortedMap::from([(ETH_FEED, feed(11)), (BTC_FEED, feed(12))]);
         let market = Market::new(self.facts, self.parameters, assets, feeds);
         let market = market.expect("the setting works");
         market.with_ethereum(&ETHEREUM.genesis())

@@ -1,7 +1,5 @@
 //! Real signatures: Ed25519 of owners, threshold BLS of oracles, bridge and governance.
 
-use std::collections::BTreeMap;
-
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
 use quorate_crypto::dealer::{Dealt, deal};
@@ -14,7 +12,7 @@ use quorate_settlement::{
 };
 use quorate_types::{
     AccountId, ChainId, DomainTag, Epoch, InstrumentId, RejectCode, Round, ShardId, Signature,
-    ValidatorIndex,
+    SortedMap, ValidatorIndex,
 };
 
 const CHAIN: ChainId = ChainId([5; 32]);
@@ -62,8 +60,8 @@ impl World {
             last: None,
             halt: None,
         };
-        let assets = BTreeMap::from([(QUOTE, Asset::new(6, None))]);
-        let feeds = BTreeMap::from([(ETH_FEED, feed)]);
+        let assets = SortedMap::from([(QUOTE, Asset::new(6, None))]);
+        let feeds = SortedMap::from([(ETH_FEED, feed)]);
         let market = Market::new(facts, Parameters::default(), assets, feeds).unwrap();
         let people = (1..=3).map(|seed| IdentitySecret::from_bytes(&[seed; 32]));
         Self {

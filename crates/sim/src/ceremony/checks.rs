@@ -7,7 +7,7 @@ use quorate_crypto::pvss::Sequential;
 use quorate_crypto::{IndexedShare, ShareSecret};
 use quorate_dkg::agreement::Message as Vote;
 use quorate_dkg::{DealerEvidence, Message, Outcome, verify_hash_signature};
-use quorate_types::{DealingHash, ThresholdKey, ValidatorIndex};
+use quorate_types::{DealingHash, SortedSet, ThresholdKey, ValidatorIndex};
 
 use crate::ceremony::failure::BrokenPromise;
 use crate::ceremony::handover::check_handover;
@@ -25,7 +25,7 @@ pub(crate) struct Checks {
     /// Evidence that was verified.
     verified: Vec<DealerEvidence>,
     /// The liars that somebody convicted.
-    pub(crate) convicted: BTreeSet<ValidatorIndex>,
+    pub(crate) convicted: SortedSet<ValidatorIndex>,
     broken: Option<BrokenPromise>,
 }
 

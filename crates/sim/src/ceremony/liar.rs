@@ -1,6 +1,5 @@
 //! A member that lies: a real one whose words are twisted on their way out, differently for each receiver.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use quorate_crypto::ShareSecret;
@@ -8,7 +7,7 @@ use quorate_crypto::pvss::Dealing;
 use quorate_crypto::pvss::cheat::{self, Lie};
 use quorate_dkg::agreement::Message as Vote;
 use quorate_dkg::{HIGH, MemberSet, Message, SignedDealing};
-use quorate_types::{DealingHash, Signature, TranscriptHash, ValidatorIndex};
+use quorate_types::{DealingHash, Signature, SortedSet, TranscriptHash, ValidatorIndex};
 
 use crate::ceremony::aim::{self, Target};
 use crate::ceremony::mix::Lies;
@@ -25,7 +24,7 @@ pub(crate) struct Liar {
     /// What it told each member.
     told: Vec<Vec<Message>>,
     /// Votes that each member got, so that most lies are not refused for being the second of their kind.
-    voted: Vec<BTreeSet<(ValidatorIndex, u8, u32, bool)>>,
+    voted: Vec<SortedSet<(ValidatorIndex, u8, u32, bool)>>,
     /// Its second dealing.
     twin: Option<SignedDealing>,
     /// Messages that it may still make up.
@@ -39,7 +38,7 @@ impl Liar {
         Self {
             lies,
             told: vec![Vec::new(); size],
-            voted: vec![BTreeSet::new(); size],
+            voted: vec![SortedSet::new(); size],
             twin: None,
             chatter: if lies.votes { CHATTER } else { 0 },
             dice,

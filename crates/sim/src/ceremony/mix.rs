@@ -1,9 +1,8 @@
 //! What a seed draws: who lies how, in what order things happen, who crashes.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
-use quorate_types::ValidatorIndex;
+use quorate_types::{SortedMap, ValidatorIndex};
 
 use crate::ceremony::options::{CeremonyOptions, DealingLie, Schedule};
 use crate::dice::Dice;
@@ -29,7 +28,7 @@ pub(crate) struct Lies {
 /// A seed's own mix. All chances are in a thousand.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CeremonyMix {
-    pub(crate) liars: BTreeMap<ValidatorIndex, Lies>,
+    pub(crate) liars: SortedMap<ValidatorIndex, Lies>,
     /// An honest member whose disk is lost at some step; it counts among the f.
     pub(crate) lost: Option<Lost>,
     pub(crate) schedule: Schedule,
@@ -77,7 +76,7 @@ impl CeremonyMix {
             .by_ref()
             .take(count)
             .map(|liar| (liar, draw_lies(dice, options)));
-        let liars: BTreeMap<_, _> = liars.collect();
+        let liars: SortedMap<_, _> = liars.collect();
         let victim = order.next().expect("most members are honest");
         let drawn = *dice.pick(&[
             Schedule::Random,

@@ -1,12 +1,10 @@
 //! One member, honest or not: the driver's part, as the node does it with threads, sockets and a disk.
 
-use std::collections::BTreeSet;
-
 use quorate_dkg::{
     DealerEvidence, DealingName, Effect, Engine, Input, Job, KeyHolder, Message, Outcome, Record,
     Role,
 };
-use quorate_types::ValidatorIndex;
+use quorate_types::{SortedSet, ValidatorIndex};
 
 use crate::ceremony::liar::Liar;
 use crate::ceremony::setup::CeremonySetup;
@@ -66,7 +64,7 @@ pub(crate) struct Running {
     /// Requests for dealings that are not answered yet.
     pub(crate) requests: Vec<(ValidatorIndex, DealingName)>,
     /// Peers whose connection was cut.
-    pub(crate) refused: BTreeSet<ValidatorIndex>,
+    pub(crate) refused: SortedSet<ValidatorIndex>,
     /// What evidence came out since the start.
     pub(crate) evidence: Vec<DealerEvidence>,
     pub(crate) outcome: Option<Box<Outcome>>,
@@ -130,7 +128,7 @@ impl Node {
             holder: holder.expect("these are a member's secrets"),
             jobs: Vec::new(),
             requests: Vec::new(),
-            refused: BTreeSet::new(),
+            refused: SortedSet::new(),
             evidence: Vec::new(),
             outcome: None,
         });

@@ -1,10 +1,8 @@
 //! What may happen next, and what of it does.
 
-use std::collections::BTreeMap;
-
 use quorate_dkg::Message;
 use quorate_dkg::agreement::Message as Vote;
-use quorate_types::ValidatorIndex;
+use quorate_types::{SortedMap, ValidatorIndex};
 
 use crate::ceremony::mix::CeremonyMix;
 use crate::ceremony::options::Schedule;
@@ -45,7 +43,7 @@ pub(crate) enum Held {
 const LEAK: u64 = 50;
 
 /// Coins that the adversary knows, by proposer and round.
-pub(crate) type Coins = BTreeMap<(ValidatorIndex, u32), bool>;
+pub(crate) type Coins = SortedMap<(ValidatorIndex, u32), bool>;
 
 /// Holds things back as the mix says.
 pub(crate) fn held_back(

@@ -1,7 +1,6 @@
 //! A world: members, what connects them, and what befalls them. There is no clock: one thing happens after another, in the
 //! order that the schedule chooses, until every honest member has its result or nothing is left to happen.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_crypto::pvss::{Dealing, Sequential};
@@ -9,7 +8,7 @@ use quorate_dkg::{
     DealingFault, DealingName, Effect, Engine, Input, JobResult, MessageError, Record, Role,
 };
 use quorate_dkg::{Job, Message, SignedDealing};
-use quorate_types::{Encode, Timestamp, ValidatorIndex};
+use quorate_types::{Encode, SortedMap, Timestamp, ValidatorIndex};
 
 use crate::ceremony::checks::{Checks, check_results};
 use crate::ceremony::failure::{BrokenPromise, CeremonyCause, CeremonyStall, Limit};
@@ -43,7 +42,7 @@ pub(crate) struct World {
     trace: Trace,
     coins: Coins,
     /// Verdicts on dealings, the same at all members; the engine checks a signature before it asks for one.
-    verdicts: BTreeMap<DealingName, Verdict>,
+    verdicts: SortedMap<DealingName, Verdict>,
     step: u64,
     fault: Option<CeremonyFault>,
     report: CeremonyReport,
@@ -77,7 +76,7 @@ impl World {
             checks: Checks::default(),
             trace: Trace::new(timeline),
             coins: Coins::new(),
-            verdicts: BTreeMap::new(),
+            verdicts: SortedMap::new(),
             step: 0,
             fault: options.fault,
             #[cfg(feature = "mutants")]
@@ -562,12 +561,12 @@ impl World {
 
 /// One valid dealing of each dealer but `me`, of those that somebody validated.
 fn valid_of_others(
-    verdicts: &BTreeMap<DealingName, Verdict>,
+    verdicts: &SortedMap<DealingName, Verdict>,
     me: ValidatorIndex,
 ) -> Vec<(ValidatorIndex, &Dealing)> {
     let valid = verdicts.iter().filter_map(|((dealer, _), verdict)| {
         let dealing = verdict.as_ref().ok()?;
         (*dealer != me).then_some((*dealer, &**dealing))
     });
-    valid.collect::<BTreeMap<_, _>>().into_iter().collect()
+    valid.collect::<SortedMap<_, _>>().into_iter().collect()
 }

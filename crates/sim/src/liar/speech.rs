@@ -79,11 +79,11 @@ impl Liar {
     /// What is late enough now.
     pub(crate) fn release(&mut self, highest: Round) -> Vec<Letter> {
         let mut letters = Vec::new();
-        while let Some(late) = self.withheld.first_entry() {
-            if late.key().forward(self.lateness) > highest {
-                break;
-            }
-            let blocks = late.remove().into_iter();
+        while let Some((round, _)) = self.withheld.first_key_value()
+            && round.forward(self.lateness) <= highest
+            && let Some((_, blocks)) = self.withheld.pop_first()
+        {
+            let blocks = blocks.into_iter();
             letters.extend(blocks.map(|(to, block)| (to, Message::Block(block))));
         }
         letters

@@ -1,11 +1,9 @@
 //! Group commit: one sync makes durable all that waits, and then happens what waited for it.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use quorate_store::disk::MemoryDisk;
 use quorate_store::wal::{Position, Wal, WalError};
-use quorate_types::{BlockRef, HeaderHash, Height};
+use quorate_types::{BlockRef, HeaderHash, Height, SortedMap};
 use quorate_validator::{Effect, Record};
 
 use super::{Process, Remains};
@@ -24,7 +22,7 @@ pub(super) struct LogQueue {
     /// Where the last group begins that is durable.
     pub(super) settled: Option<Position>,
     /// Votes of this boot that are durable, and not certified yet.
-    votes: BTreeMap<Height, HeaderHash>,
+    votes: SortedMap<Height, HeaderHash>,
 }
 
 #[derive(Debug)]

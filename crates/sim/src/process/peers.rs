@@ -1,11 +1,11 @@
 //! What peers say, and what they are told.
 
-use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
 use quorate_types::{
-    Block, BlockRef, Certificate, FinalityShare, Height, Round, Signature, ValidatorIndex,
+    Block, BlockRef, Certificate, FinalityShare, Height, Round, Signature, SortedMap,
+    ValidatorIndex,
 };
 use quorate_validator::{Greeting, Input};
 
@@ -301,8 +301,8 @@ impl Process {
 const fn sight<'a>(
     setup: &'a Setup,
     hub: &Hub,
-    own_blocks: &'a BTreeMap<Round, Arc<Block>>,
-    certificates: &'a BTreeMap<Height, Arc<Certificate>>,
+    own_blocks: &'a SortedMap<Round, Arc<Block>>,
+    certificates: &'a SortedMap<Height, Arc<Certificate>>,
 ) -> Sight<'a> {
     Sight {
         setup,

@@ -1,8 +1,6 @@
 //! Rounds of randomness: what a validator sends and keeps of them.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{RandomRound, RandomShare, Signature, ValidatorIndex};
+use quorate_types::{RandomRound, RandomShare, Signature, SortedMap, ValidatorIndex};
 use quorate_validator::Input;
 
 use super::{Process, clock_ms};
@@ -13,17 +11,17 @@ use crate::hub::Hub;
 #[derive(Debug, Default)]
 pub(super) struct Randomness {
     /// Signatures by round, none left out.
-    pub(super) signatures: BTreeMap<RandomRound, Signature>,
+    pub(super) signatures: SortedMap<RandomRound, Signature>,
     /// Own shares for rounds that have none yet.
-    shares: BTreeMap<RandomRound, Signature>,
+    shares: SortedMap<RandomRound, Signature>,
 }
 
 impl Randomness {
     /// Goes on with what the tables hold.
-    pub(super) const fn stored(signatures: BTreeMap<RandomRound, Signature>) -> Self {
+    pub(super) const fn stored(signatures: SortedMap<RandomRound, Signature>) -> Self {
         Self {
             signatures,
-            shares: BTreeMap::new(),
+            shares: SortedMap::new(),
         }
     }
 

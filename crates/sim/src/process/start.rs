@@ -1,13 +1,15 @@
 //! From what is on disk to a running validator.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use quorate_consensus::{BlockError, Checkpoint, VerifiedBlock};
 use quorate_ledger::Ledger;
 use quorate_store::disk::MemoryDisk;
 use quorate_store::wal::{Position, Wal, WalOptions};
 use quorate_sync::{CommitRecord, Offers};
-use quorate_types::{Block, Decode, Height, RandomRound, Reader, Round, ValidatorIndex};
+use quorate_types::{
+    Block, Decode, Height, RandomRound, Reader, Round, SortedMap, SortedSet, ValidatorIndex,
+};
 use quorate_validator::{Effect, Greeting, Input, Logged, Pool, PoolLimits, Resume, Validator};
 
 use super::log::LogQueue;
@@ -81,7 +83,7 @@ impl Process {
             tables,
             wal,
             log: LogQueue::default(),
-            positions: BTreeMap::new(),
+            positions: SortedMap::new(),
             ledger,
             offers,
             executor: VecDeque::new(),
@@ -89,19 +91,19 @@ impl Process {
             checkpoint: None,
             certificates,
             building: Vec::new(),
-            shares: BTreeMap::new(),
+            shares: SortedMap::new(),
             randomness,
-            own_blocks: BTreeMap::new(),
+            own_blocks: SortedMap::new(),
             held: vec![Round(0); size],
             useless: from_round.back(1),
             tick: None,
             fuse: None,
             dead: false,
             disk_full: false,
-            known_liars: BTreeSet::new(),
+            known_liars: SortedSet::new(),
             lost,
             left_behind: false,
-            ahead: BTreeSet::new(),
+            ahead: SortedSet::new(),
         };
         let mut records = records;
         records.retain(|(_, _, position)| replay_from.is_none_or(|from| *position >= from));

@@ -11,15 +11,13 @@
 mod atomic;
 mod beacon;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_crossing::{
     AtomicId, AtomicStatus, AtomicTransaction, Bundle, Cancel, Flow, Outcome, SignedAtomic,
 };
 use quorate_settlement::{Body as MarketBody, SignedOperation};
 use quorate_types::{
     AccountId, AssetId, Body, Decode, Epoch, Genesis, MarketEvent, Outcome as Applied, Receipt,
-    ShardId, SignedTransaction,
+    ShardId, SignedTransaction, SortedMap, SortedSet,
 };
 
 use crate::shards::setup::FEES;
@@ -61,19 +59,19 @@ struct Payment {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Book {
     epoch: Epoch,
-    accounts: BTreeSet<AccountId>,
-    free: BTreeMap<(AccountId, AssetId), u128>,
+    accounts: SortedSet<AccountId>,
+    free: SortedMap<(AccountId, AssetId), u128>,
     /// Paid to accounts that are not there.
-    kept: BTreeMap<(AccountId, AssetId), u128>,
-    pub(crate) flows: BTreeMap<(AssetId, ShardId), Flow>,
+    kept: SortedMap<(AccountId, AssetId), u128>,
+    pub(crate) flows: SortedMap<(AssetId, ShardId), Flow>,
     /// Of the transactions that it decides or has a part in, those that it remembers.
-    pub(crate) standings: BTreeMap<AtomicId, AtomicStatus>,
+    pub(crate) standings: SortedMap<AtomicId, AtomicStatus>,
     /// How many messages it has consumed of each other shard.
-    pub(crate) consumed: BTreeMap<ShardId, u64>,
+    pub(crate) consumed: SortedMap<ShardId, u64>,
     /// What was sent in this commit: one message for each shard and asset, and one for what is to be posted there.
-    sending: BTreeMap<(ShardId, AssetId, bool), Vec<Payment>>,
+    sending: SortedMap<(ShardId, AssetId, bool), Vec<Payment>>,
     /// Lots that accounts have, on a market: of each trade that was paid for.
-    pub(crate) lots: BTreeMap<AccountId, i64>,
+    pub(crate) lots: SortedMap<AccountId, i64>,
 }
 
 impl Book {
@@ -145,12 +143,12 @@ pub(crate) struct Books {
     room: usize,
     /// Most balances that one delivery may change.
     changes: usize,
-    transactions: BTreeMap<AtomicId, AtomicTransaction>,
+    transactions: SortedMap<AtomicId, AtomicTransaction>,
     /// Those whose trade a market has refused.
-    refused: BTreeSet<AtomicId>,
-    shards: BTreeMap<ShardId, Book>,
+    refused: SortedSet<AtomicId>,
+    shards: SortedMap<ShardId, Book>,
     /// All that was ever said, by who said it to whom.
-    said: BTreeMap<(ShardId, ShardId), Vec<Said>>,
+    said: SortedMap<(ShardId, ShardId), Vec<Said>>,
 }
 
 impl Books {
@@ -173,10 +171,10 @@ impl Books {
         Self {
             room,
             changes,
-            transactions: BTreeMap::new(),
-            refused: BTreeSet::new(),
+            transactions: SortedMap::new(),
+            refused: SortedSet::new(),
             shards: shards.collect(),
-            said: BTreeMap::new(),
+            said: SortedMap::new(),
         }
     }
 
@@ -189,7 +187,7 @@ impl Books {
     }
 
     /// All atomic transactions that anybody has heard of.
-    pub(crate) const fn transactions(&self) -> &BTreeMap<AtomicId, AtomicTransaction> {
+    pub(crate) const fn transactions(&self) -> &SortedMap<AtomicId, AtomicTransaction> {
         &self.transactions
     }
 

@@ -10,7 +10,7 @@ mod disk;
 mod pool;
 mod programs;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use quorate_beacon::DrawnSeats;
@@ -22,8 +22,8 @@ use quorate_ledger::{Execution, Ledger, PreparedBlock, SharedBeacon, Snapshot};
 use quorate_types::{
     AccountId, AssetId, Block, BlockBuilder, BlockRef, Certificate, Commit, Committee, Consent,
     Encode, Epoch, EpochProof, Genesis, Hash32, Header, Height, IdentityKey, IdentitySignature,
-    Member, NextCommittee, Round, RulesNumber, ShardId, Signature, SignedTransaction, StateKey,
-    TermStart, ThresholdKey, Transaction, ValidatorIndex,
+    Member, NextCommittee, Round, RulesNumber, ShardId, Signature, SignedTransaction, SortedMap,
+    SortedSet, StateKey, TermStart, ThresholdKey, Transaction, ValidatorIndex,
 };
 
 use crate::dice::Dice;
@@ -52,7 +52,7 @@ pub(crate) type Signed = (Certificate, ThresholdKey);
 pub(crate) struct Chain {
     genesis: Genesis,
     /// The committees' keys, by the epoch that each was first used in.
-    secrets: BTreeMap<Epoch, GroupSecret>,
+    secrets: SortedMap<Epoch, GroupSecret>,
     /// The next committee, once it has made its key.
     heir: Option<Heir>,
     /// Those who may go on if this chain is lost, and their key.
@@ -72,9 +72,9 @@ pub(crate) struct Chain {
     headers: Vec<Header>,
     certified: Height,
     /// Heights that nobody will ever certify.
-    abandoned: BTreeSet<Height>,
+    abandoned: SortedSet<Height>,
     /// Those that somebody asked for.
-    certificates: BTreeMap<Height, Certificate>,
+    certificates: SortedMap<Height, Certificate>,
     pool: Pool,
     /// What the other validator puts into its next block.
     unadmitted: Vec<Vec<u8>>,
@@ -147,7 +147,7 @@ impl Chain {
         let ledger = tuning.of(ledger);
         let (head, snapshot) = (ledger.head().clone(), ledger.snapshot());
         Self {
-            secrets: BTreeMap::from([(genesis.epoch, secret)]),
+            secrets: SortedMap::from([(genesis.epoch, secret)]),
             heir: None,
             founders: None,
             refounded: None,
@@ -161,8 +161,8 @@ impl Chain {
             replicas: vec![ledger],
             past: VecDeque::from([(head, snapshot)]),
             certified: Height(0),
-            abandoned: BTreeSet::new(),
-            certificates: BTreeMap::new(),
+            abandoned: SortedSet::new(),
+            certificates: SortedMap::new(),
             unadmitted: Vec::new(),
             owed: VecDeque::new(),
         }

@@ -3,10 +3,10 @@
 //! They are looked at after every commit of every shard. What a state alone cannot tell, such as that a decision was once another,
 //! is kept of the states before.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use quorate_crossing::{AtomicId, AtomicStatus, AuditError, Event, Outcome, Supply, audit};
-use quorate_types::{AccountId, AssetId, ShardId};
+use quorate_types::{AccountId, AssetId, ShardId, SortedMap, SortedSet};
 
 use crate::dice::Dice;
 use crate::shards::books::Books;
@@ -18,21 +18,24 @@ use crate::shards::sight::Sight;
 pub(crate) struct Checks {
     /// Of each asset at genesis.
     supplies: BTreeMap<AssetId, u128>,
-    sights: BTreeMap<ShardId, Sight>,
+    sights: SortedMap<ShardId, Sight>,
     /// All lines that a shard ever had.
-    lines: BTreeMap<ShardId, Vec<Supply>>,
+    lines: SortedMap<ShardId, Vec<Supply>>,
     /// What its decider decided first on a transaction.
-    decided: BTreeMap<AtomicId, Outcome>,
+    decided: SortedMap<AtomicId, Outcome>,
     /// Where a transaction happened, and where it did not.
-    ended: BTreeMap<(AtomicId, bool), ShardId>,
+    ended: SortedMap<(AtomicId, bool), ShardId>,
     /// The next message, by who consumes it and who says it.
-    next: BTreeMap<(ShardId, ShardId), u64>,
+    next: SortedMap<(ShardId, ShardId), u64>,
 }
 
 type Checked = Result<(), ShardsViolation>;
 
 impl Checks {
-    pub(crate) fn new(supplies: BTreeMap<AssetId, u128>, sights: BTreeMap<ShardId, Sight>) -> Self {
+    pub(crate) fn new(
+        supplies: BTreeMap<AssetId, u128>,
+        sights: SortedMap<ShardId, Sight>,
+    ) -> Self {
         let lines = sights
             .iter()
             .map(|(shard, sight)| (*shard, vec![sight.supply.clone()]));
@@ -40,13 +43,13 @@ impl Checks {
             supplies,
             lines: lines.collect(),
             sights,
-            decided: BTreeMap::new(),
-            ended: BTreeMap::new(),
-            next: BTreeMap::new(),
+            decided: SortedMap::new(),
+            ended: SortedMap::new(),
+            next: SortedMap::new(),
         }
     }
 
-    pub(crate) const fn sights(&self) -> &BTreeMap<ShardId, Sight> {
+    pub(crate) const fn sights(&self) -> &SortedMap<ShardId, Sight> {
         &self.sights
     }
 
@@ -212,9 +215,9 @@ fn forgotten_in_time(shard: ShardId, (before, after): (&Sight, &Sight), books: &
 }
 
 /// I22: what is held on an account is what it pays in transactions that its shard voted YES on and has no answer for.
-fn held_while_unanswered(sights: &BTreeMap<ShardId, Sight>, books: &Books) -> Checked {
+fn held_while_unanswered(sights: &SortedMap<ShardId, Sight>, books: &Books) -> Checked {
     for (shard, sight) in sights {
-        let mut voted: BTreeMap<(AccountId, AssetId), u128> = BTreeMap::new();
+        let mut voted: SortedMap<(AccountId, AssetId), u128> = SortedMap::new();
         let standings = sight.standings.iter();
         for (id, _) in standings.filter(|(_, standing)| **standing == AtomicStatus::Held) {
             let own = books.transactions()[id].participant(*shard);
@@ -222,7 +225,7 @@ fn held_while_unanswered(sights: &BTreeMap<ShardId, Sight>, books: &Books) -> Ch
                 *voted.entry((leg.account(), leg.asset)).or_default() += leg.amount;
             }
         }
-        let places: BTreeSet<_> = voted.keys().chain(sight.balances.keys()).collect();
+        let places: SortedSet<_> = voted.keys().chain(sight.balances.keys()).collect();
         for place in places {
             let held = sight.balances.get(place).map_or(0, |(_, held)| *held);
             let voted = voted.get(place).copied().unwrap_or(0);
@@ -241,7 +244,7 @@ fn held_while_unanswered(sights: &BTreeMap<ShardId, Sight>, books: &Books) -> Ch
 }
 
 /// I23: everybody has what was ordered to be theirs, to the atom.
-fn nothing_from_nowhere(sights: &BTreeMap<ShardId, Sight>, books: &Books) -> Checked {
+fn nothing_from_nowhere(sights: &SortedMap<ShardId, Sight>, books: &Books) -> Checked {
     for (shard, sight) in sights {
         let traded = sight
             .balances
@@ -264,7 +267,7 @@ fn nothing_from_nowhere(sights: &BTreeMap<ShardId, Sight>, books: &Books) -> Che
 }
 
 /// I56: lots change hands with the payments that they were traded for, and in no other way.
-fn delivered_for_payment(sights: &BTreeMap<ShardId, Sight>, books: &Books) -> Checked {
+fn delivered_for_payment(sights: &SortedMap<ShardId, Sight>, books: &Books) -> Checked {
     for (shard, sight) in sights {
         let traded = &books.of(*shard).lots;
         for (account, found) in &sight.lots {
@@ -283,7 +286,7 @@ fn delivered_for_payment(sights: &BTreeMap<ShardId, Sight>, books: &Books) -> Ch
 }
 
 /// Every shard is where the logs lead: how far each transaction is, its channels, and its books with the others.
-fn follows_the_log(sights: &BTreeMap<ShardId, Sight>, books: &Books) -> Checked {
+fn follows_the_log(sights: &SortedMap<ShardId, Sight>, books: &Books) -> Checked {
     for (shard, sight) in sights {
         let book = books.of(*shard);
         for id in books.transactions().keys() {

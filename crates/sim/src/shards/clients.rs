@@ -2,13 +2,11 @@
 
 mod atomics;
 
-use std::collections::BTreeMap;
-
 use quorate_crossing::{Cancel, SignedAtomic};
 use quorate_settlement::{Body as MarketBody, Operation, SignedOperation, Signer};
 use quorate_types::{
     AccountId, Body, ChainId, DomainTag, Encode, Epoch, Genesis, Hash32, KeySignature, Predecessor,
-    Round, ShardId, SignedTransaction, Transaction,
+    Round, ShardId, SignedTransaction, SortedMap, Transaction,
 };
 
 use crate::dice::Dice;
@@ -70,7 +68,7 @@ impl Clients {
     pub(crate) fn wish(
         &mut self,
         network: ChainId,
-        epochs: &BTreeMap<ShardId, Epoch>,
+        epochs: &SortedMap<ShardId, Epoch>,
         mix: &ShardsMix,
         dice: &mut Dice,
     ) -> Wish {

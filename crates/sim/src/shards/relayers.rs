@@ -1,11 +1,9 @@
 //! Relayers: whoever carries messages, and those who carry the wrong ones, twice, late, in pieces or to the wrong place.
 
-use std::collections::BTreeMap;
-
 use quorate_crossing::Sealed;
 use quorate_ledger::bundle_for;
 use quorate_ledger::duties::epochs;
-use quorate_types::{Certificate, Encode, Height, ShardId, SignedTransaction};
+use quorate_types::{Certificate, Encode, Height, ShardId, SignedTransaction, SortedMap};
 
 use crate::dice::Dice;
 use crate::shards::chain::Chain;
@@ -15,7 +13,7 @@ const BAG_MAX: usize = 24;
 /// How much room in bytes a relayer may have: for one message, a few, or all that a transaction takes.
 const ROOM: [usize; 3] = [0, 800, 10_000];
 
-pub(crate) type Chains = BTreeMap<ShardId, Chain>;
+pub(crate) type Chains = SortedMap<ShardId, Chain>;
 
 /// What `to` has not heard yet of all that `from` has certified; none if it has heard everything.
 pub(crate) fn carry(chains: &mut Chains, from: ShardId, to: ShardId) -> Option<SignedTransaction> {

@@ -1,10 +1,8 @@
 //! What can be seen of a shard after a commit: what its state says, proved or counted, and nothing of how it came to it.
 
-use std::collections::BTreeMap;
-
 use quorate_crossing::{AtomicId, AtomicStatus, AtomicTransaction, Supply};
 use quorate_ledger::Snapshot;
-use quorate_types::{AccountId, AssetId, ShardId, StateKey};
+use quorate_types::{AccountId, AssetId, ShardId, SortedMap, StateKey};
 
 use crate::shards::market::Seen;
 use crate::shards::setup::{FEES, GOLD, SILVER};
@@ -25,23 +23,23 @@ pub(crate) struct End {
 pub(crate) struct Sight {
     pub(crate) supply: Supply,
     /// What is free and what is held, of everybody's accounts that are there.
-    pub(crate) balances: BTreeMap<(AccountId, AssetId), (u128, u128)>,
+    pub(crate) balances: SortedMap<(AccountId, AssetId), (u128, u128)>,
     /// On a market, what the accounts have that are there.
-    pub(crate) lots: BTreeMap<AccountId, i64>,
+    pub(crate) lots: SortedMap<AccountId, i64>,
     /// Of the transactions that the shard remembers.
-    pub(crate) standings: BTreeMap<AtomicId, AtomicStatus>,
-    pub(crate) ends: BTreeMap<ShardId, End>,
+    pub(crate) standings: SortedMap<AtomicId, AtomicStatus>,
+    pub(crate) ends: SortedMap<ShardId, End>,
 }
 
 impl Sight {
     pub(crate) fn new(
         snapshot: &Snapshot,
         people: impl Iterator<Item = AccountId>,
-        transactions: &BTreeMap<AtomicId, AtomicTransaction>,
+        transactions: &SortedMap<AtomicId, AtomicTransaction>,
     ) -> Self {
         let sealed = snapshot.sealed().expect("there are other shards");
-        let mut balances = BTreeMap::new();
-        let mut lots = BTreeMap::new();
+        let mut balances = SortedMap::new();
+        let mut lots = SortedMap::new();
         for id in people {
             let on_market = Seen::new(snapshot, id);
             lots.extend(on_market.as_ref().map(|seen| (id, seen.lots())));

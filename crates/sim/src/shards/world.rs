@@ -10,12 +10,10 @@ mod notes;
 mod records;
 mod theft;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_ledger::Execution;
 use quorate_types::{
     Body, Certificate, ChainId, Decode, Encode, EpochProof, IdentityKey, Outcome as Applied,
-    Receipt, Round, ShardId, SignedTransaction, Timestamp, ValidatorIndex,
+    Receipt, Round, ShardId, SignedTransaction, SortedMap, SortedSet, Timestamp, ValidatorIndex,
 };
 
 use crate::dice::Dice;
@@ -55,15 +53,15 @@ pub(crate) struct World {
     relayers: Relayers,
     operators: Operators,
     /// Until when a shard stands still.
-    stalled: BTreeMap<ShardId, u64>,
+    stalled: SortedMap<ShardId, u64>,
     /// Until when nobody relays.
     unrelayed: u64,
     /// A certificate of a height that was ordered differently, if some committee lies.
     twin: Option<Certificate>,
     /// Whose committee's term ends with the next commit.
-    turning: BTreeSet<ShardId>,
+    turning: SortedSet<ShardId>,
     /// Who is brought a record of the beacon's with the next commit.
-    taught: BTreeSet<ShardId>,
+    taught: SortedSet<ShardId>,
     /// Records that somebody keeps to bring them again.
     records: Vec<EpochProof>,
     books: Books,
@@ -80,8 +78,7 @@ impl World {
         let chains = setup.chains.into_iter();
         let chains = chains.map(|made| Chain::new(made, &mix, options));
         let chains: Chains = chains.map(|chain| (chain.number(), chain)).collect();
-        let mut all = chains.values().map(Chain::genesis);
-        let network = all.find_map(|genesis| genesis.network.as_ref());
+        let network = chains.values().find_map(|it| it.genesis().network.as_ref());
         let network = network.expect("every genesis names it").clone();
         let last = setup
             .oracle
@@ -100,6 +97,7 @@ impl World {
             let sight = Sight::new(chain.snapshot(), clients.accounts(), books.transactions());
             (*shard, sight)
         });
+        let checks = Checks::new(network.supplies(), sights.collect());
         Self {
             fault: options.fault,
             dice: Dice::new(seed, options.shards, "shards world"),
@@ -108,18 +106,18 @@ impl World {
             messengers: Dice::new(seed, options.shards, "shards records"),
             tick: 0,
             network: network.id(),
-            checks: Checks::new(network.supplies(), sights.collect()),
+            checks,
             beacon_book: BeaconBook::new(chains.values().map(Chain::genesis)),
             operators: Operators::new(network.id(), setup.validators),
             oracle: setup.oracle,
             chains,
             clients,
             relayers: Relayers::default(),
-            stalled: BTreeMap::new(),
+            stalled: SortedMap::new(),
             unrelayed: 0,
             twin: None,
-            turning: BTreeSet::new(),
-            taught: BTreeSet::new(),
+            turning: SortedSet::new(),
+            taught: SortedSet::new(),
             records: Vec::new(),
             books,
             trace: Trace::new(timeline),

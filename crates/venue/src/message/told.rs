@@ -1,10 +1,9 @@
 //! Answers of a venue, and what it tells those who follow something.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_settlement::Market;
-use quorate_types::InstrumentId;
+use quorate_types::{InstrumentId, SortedMap};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -73,7 +72,7 @@ pub fn tell(effects: &Effects) -> Vec<Told> {
 
 /// What changed of the tickers that were told `last`.
 #[must_use]
-pub fn tell_tickers(market: &Market, last: &mut BTreeMap<InstrumentId, Ticker>) -> Vec<Told> {
+pub fn tell_tickers(market: &Market, last: &mut SortedMap<InstrumentId, Ticker>) -> Vec<Told> {
     let mut all = Vec::new();
     for (id, _) in market.instruments() {
         let Some(ticker) = Ticker::of(market, *id) else {

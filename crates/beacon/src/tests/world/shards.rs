@@ -1,12 +1,11 @@
 //! What shards do: go on, turn, stall, fork, and are lost.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use quorate_types::{
     Certificate, Committee, CommitteeHash, Epoch, EpochRecordHash, IdentityKey, LastUsed,
-    RulesNumber, ShardId,
+    RulesNumber, ShardId, SortedMap, SortedSet,
 };
 
 use super::super::build::*;
@@ -22,9 +21,9 @@ pub(super) struct AbstractShard {
     pub(super) stalled_until: u64,
     pub(super) next: Option<(u64, Committee)>,
     /// The highest certificate of each other shard's term that it consumed.
-    pub(super) consumed: BTreeMap<ShardId, Certificate>,
+    pub(super) consumed: SortedMap<ShardId, Certificate>,
     /// Of which others it takes nothing more.
-    pub(super) froze: BTreeSet<ShardId>,
+    pub(super) froze: SortedSet<ShardId>,
     /// What it certified last.
     pub(super) newest: Option<Certificate>,
     /// What the beacon took last.

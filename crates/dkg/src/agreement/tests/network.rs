@@ -1,10 +1,8 @@
 //! One agreement among members of which some lie, over a network that delivers in any order it likes.
 
-use std::collections::BTreeMap;
-
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
-use quorate_types::{Blake3, DomainTag, ValidatorIndex};
+use quorate_types::{Blake3, DomainTag, SortedMap, ValidatorIndex};
 
 use crate::agreement::{Agreement, Message, Mutation, Output};
 use crate::member_set::MemberSet;
@@ -78,9 +76,9 @@ pub(super) struct Network {
     rng: ChaCha20Rng,
     order: Order,
     nodes: Vec<Agreement>,
-    liars: BTreeMap<ValidatorIndex, Liar>,
+    liars: SortedMap<ValidatorIndex, Liar>,
     slow: MemberSet,
-    coins: Vec<BTreeMap<u32, Coin>>,
+    coins: Vec<SortedMap<u32, Coin>>,
     packets: Vec<(ValidatorIndex, ValidatorIndex, Packet)>,
     /// How many messages liars may still send.
     lies: u32,
@@ -103,7 +101,7 @@ impl Network {
             set
         };
         let (lying, slow) = (some(faults), some(faults));
-        let mut liars = BTreeMap::new();
+        let mut liars = SortedMap::new();
         for member in lying.iter() {
             let kinds = [Liar::Silent, Liar::Random, Liar::TwoFaced];
             liars.insert(member, kinds[below(&mut rng, 3) as usize]);
@@ -118,7 +116,7 @@ impl Network {
             nodes: (0..members).map(node).collect(),
             liars,
             slow,
-            coins: vec![BTreeMap::new(); usize::from(members)],
+            coins: vec![SortedMap::new(); usize::from(members)],
             packets: Vec::new(),
             lies: 60 * u32::from(members),
             used_coin: false,

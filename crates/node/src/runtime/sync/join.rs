@@ -4,7 +4,6 @@
 //! a peer still offers the point. Nothing else in the store changes before the last step, which replaces state, checkpoint
 //! and place in the log in one transaction.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -18,7 +17,8 @@ use quorate_store::wal::{Position, Wal};
 use quorate_sync::{CommitRecord, Download, Place, Point, Request, Tail, Term, Trust};
 use quorate_types::limits::COMMIT_BLOCKS_MAX;
 use quorate_types::{
-    Certificate, Decode, Epoch, Execution, Genesis, Height, Round, StateKey, ValidatorIndex,
+    Certificate, Decode, Epoch, Execution, Genesis, Height, Round, SortedSet, StateKey,
+    ValidatorIndex,
 };
 use quorate_validator::Carried;
 use tokio::task::JoinSet;
@@ -104,7 +104,7 @@ impl Join<'_> {
         }
         let own = logged.carried.highest_round();
         // Who offers a point and has nothing of it is passed over until nobody else is left.
-        let mut idle = BTreeSet::new();
+        let mut idle = SortedSet::new();
         loop {
             let (offer, too_low) = self.find_point(own, &idle).await;
             let Some(offer) = offer else {
@@ -129,14 +129,14 @@ impl Join<'_> {
             let height = offer.place.header.height;
             tracing::info!(%height, peers = offer.peers.len(), "state sync: joining");
             let Some(tail) = self.tail(&offer).await else {
-                idle.extend(&offer.peers);
+                idle.extend(offer.peers.iter().copied());
                 self.look_for_term().await?;
                 tokio::time::sleep(PAUSE).await;
                 continue;
             };
             if !self.chunks(&offer).await? {
                 tracing::warn!(%height, "state sync: nobody has the rest of this state: looking for another point");
-                idle.extend(&offer.peers);
+                idle.extend(offer.peers.iter().copied());
                 continue;
             }
             let entries = self.finish(&offer, &tail, wal, logged)?;
@@ -184,7 +184,7 @@ impl Join<'_> {
     async fn find_point(
         &self,
         own: Round,
-        idle: &BTreeSet<ValidatorIndex>,
+        idle: &SortedSet<ValidatorIndex>,
     ) -> (Option<Offer>, bool) {
         if let Ok(Some(stored)) = Parts(self.tables).point() {
             let height = stored.certificate.header.height;
@@ -201,7 +201,7 @@ impl Join<'_> {
         &self,
         height: Option<Height>,
         own: Round,
-        idle: &BTreeSet<ValidatorIndex>,
+        idle: &SortedSet<ValidatorIndex>,
     ) -> (Option<Offer>, bool) {
         let mut asking = JoinSet::new();
         let peers = self.peers.iter();

@@ -3,7 +3,6 @@
 //! Whoever leaves may be the only one that has the certificate with which the next committee begins. So it says who sits until enough
 //! of those who do have shown that they know: one honest one among them is enough for the others.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +12,8 @@ use quorate_ledger::StateChunk;
 use quorate_rpc::peer::v1::GetTermRequest;
 use quorate_sync::{CommitRecord, Point, Term};
 use quorate_types::{
-    Certificate, Epoch, Genesis, Hash32, Height, IdentityKey, RulesNumber, ValidatorIndex,
+    Certificate, Epoch, Genesis, Hash32, Height, IdentityKey, RulesNumber, SortedSet,
+    ValidatorIndex,
 };
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -106,7 +106,7 @@ pub(crate) async fn see_off(
         %epoch,
         "the committee goes on without this validator, which stays until {enough} of its members have shown that they know"
     );
-    let mut knowing = BTreeSet::new();
+    let mut knowing = SortedSet::new();
     while knowing.len() < usize::from(enough) {
         for (identity, peer) in &mut peers {
             let known = ask(peer, genesis).await;

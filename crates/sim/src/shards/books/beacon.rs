@@ -1,12 +1,10 @@
 //! What the beacon must have: who is registered, how far each shard is, and its records, from what was ordered there and what the
 //! shards themselves did.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_beacon::{Beacon, CryptoVerifier, Operation};
 use quorate_types::{
     Committee, CommitteeHash, Epoch, EpochRecord, EpochRecordHash, Genesis, Header, Height,
-    IdentityKey, Round, ShardId, ShardKey, TermStart,
+    IdentityKey, Round, ShardId, ShardKey, SortedMap, SortedSet, TermStart,
 };
 
 use crate::shards::failure::BeaconViolation;
@@ -60,12 +58,12 @@ impl Known {
 #[derive(Clone, Debug)]
 pub(crate) struct BeaconBook {
     turn_length: u64,
-    registered: BTreeSet<IdentityKey>,
+    registered: SortedSet<IdentityKey>,
     /// How often each operator's word was taken.
-    words: BTreeMap<IdentityKey, u64>,
-    shards: BTreeMap<ShardId, Known>,
+    words: SortedMap<IdentityKey, u64>,
+    shards: SortedMap<ShardId, Known>,
     /// All records, by the height of the first header that names them.
-    records: BTreeMap<Height, EpochRecord>,
+    records: SortedMap<Height, EpochRecord>,
     /// Where committees were drawn for the next record.
     drawn: Option<Height>,
 }
@@ -76,10 +74,10 @@ impl BeaconBook {
     pub(crate) fn new<'a>(all: impl Iterator<Item = &'a Genesis>) -> Self {
         let mut book = Self {
             turn_length: 0,
-            registered: BTreeSet::new(),
-            words: BTreeMap::new(),
-            shards: BTreeMap::new(),
-            records: BTreeMap::new(),
+            registered: SortedSet::new(),
+            words: SortedMap::new(),
+            shards: SortedMap::new(),
+            records: SortedMap::new(),
             drawn: None,
         };
         for genesis in all {

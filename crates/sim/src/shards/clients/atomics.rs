@@ -1,9 +1,9 @@
 //! Atomic transactions: balanced ones whose owners all signed, and some that are neither.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_crossing::{AtomicTransaction, CreditLeg, DebitLeg, Participant, SignedAtomic};
-use quorate_types::{AccountId, AssetId, ChainId, DomainTag, Epoch, IdentityKey, ShardId};
+use quorate_types::{
+    AccountId, AssetId, ChainId, DomainTag, Epoch, IdentityKey, ShardId, SortedMap, SortedSet,
+};
 
 use super::{Clients, amount};
 use crate::dice::Dice;
@@ -14,8 +14,8 @@ use crate::shards::setup::{GOLD, SILVER};
 /// A shard's legs while payments are added up.
 #[derive(Default)]
 struct Legs {
-    debits: BTreeMap<(IdentityKey, AssetId), u128>,
-    credits: BTreeMap<(AccountId, AssetId), u128>,
+    debits: SortedMap<(IdentityKey, AssetId), u128>,
+    credits: SortedMap<(AccountId, AssetId), u128>,
 }
 
 impl Legs {
@@ -46,7 +46,7 @@ impl Clients {
     pub(super) fn draw_atomic(
         &self,
         network: ChainId,
-        epochs: &BTreeMap<ShardId, Epoch>,
+        epochs: &SortedMap<ShardId, Epoch>,
         mix: &ShardsMix,
         dice: &mut Dice,
     ) -> SignedAtomic {
@@ -66,7 +66,7 @@ impl Clients {
             let parties = [self.somebody(dice), self.somebody(dice)];
             market::trade(parties.map(|party| self.people[party].key), dice)
         });
-        let mut keys = BTreeSet::from([self.people[self.somebody(dice)].key]);
+        let mut keys = SortedSet::from([self.people[self.somebody(dice)].key]);
         keys.insert(self.people[self.somebody(dice)].key);
         let mut transaction = AtomicTransaction {
             chain: network,
@@ -92,8 +92,8 @@ impl Clients {
         shards: &[ShardId],
         mix: &ShardsMix,
         dice: &mut Dice,
-    ) -> BTreeMap<ShardId, Legs> {
-        let mut legs: BTreeMap<ShardId, Legs> = BTreeMap::new();
+    ) -> SortedMap<ShardId, Legs> {
+        let mut legs: SortedMap<ShardId, Legs> = SortedMap::new();
         for _ in 0..dice.between(1, 4) {
             let payer = &self.people[self.somebody(dice)];
             let payee = &self.people[self.somebody(dice)];
@@ -108,10 +108,10 @@ impl Clients {
     }
 
     /// Many pay an atom of everything on two shards, and as many are paid there, who may have no accounts.
-    fn everybody(&self, shards: &[ShardId], dice: &mut Dice) -> BTreeMap<ShardId, Legs> {
+    fn everybody(&self, shards: &[ShardId], dice: &mut Dice) -> SortedMap<ShardId, Legs> {
         let count = dice.between(1, self.people.len() as u64);
         let count = usize::try_from(count).expect("at most a length");
-        let mut legs: BTreeMap<ShardId, Legs> = BTreeMap::new();
+        let mut legs: SortedMap<ShardId, Legs> = SortedMap::new();
         for shard in [dice.pick(shards), dice.pick(shards)] {
             let legs = legs.entry(*shard).or_default();
             for asset in [GOLD, SILVER] {

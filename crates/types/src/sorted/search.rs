@@ -17,21 +17,21 @@ pub fn search_sorted<K: Ord>(
     let (mut start, mut end) = (0, len);
     while end - start > WIDTH {
         let step = (end - start) / WIDTH;
-        let pivot = |number: usize| start + number * step;
-        let less = (1..WIDTH)
-            .map(|number| usize::from(key_at(pivot(number)) < *key))
-            .sum();
+        let mut less = 0;
+        for number in 1..WIDTH {
+            less += usize::from(key_at(start + number * step) < *key);
+        }
         if less + 1 < WIDTH {
-            end = pivot(less + 1);
+            end = start + (less + 1) * step;
         }
         if less > 0 {
-            start = pivot(less) + 1;
+            start += less * step + 1;
         }
     }
-    let less: usize = (start..end)
-        .map(|place| usize::from(key_at(place) < *key))
-        .sum();
-    let place = start + less;
+    let mut place = start;
+    for at in start..end {
+        place += usize::from(key_at(at) < *key);
+    }
     if place < len && key_at(place) == *key {
         Ok(place)
     } else {
