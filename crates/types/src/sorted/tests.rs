@@ -41,6 +41,7 @@ proptest! {
             prop_assert_eq!(map.last_key_value(), tree.last_key_value());
             let (low, high) = (key.min(other), key.max(other));
             prop_assert!(map.range(low..high).eq(tree.range(low..high)));
+            prop_assert_eq!(map.range(high..low).len(), 0);
             let above = (Bound::Excluded(low), Bound::Included(high));
             prop_assert!(map.range(above).eq(tree.range(above)));
         }
