@@ -297,10 +297,10 @@ fn payload_that_is_given_back_twice_is_ordered_twice() {
 
 #[test]
 fn what_waits_when_a_validator_is_stopped_is_owed() {
-    // Few worlds stop a validator just while something waits.
+    // Few worlds stop a validator just while something waits, and none of the first ninety.
     let options = SimOptions {
         behaviours: Some(Vec::new()),
-        ..SimOptions::new(4, 0..10 * SEEDS)
+        ..SimOptions::new(4, 90..10 * SEEDS)
     };
     let cause = with_fault(DriverFault::ForgetWaiting, options);
     assert!(

@@ -1,5 +1,7 @@
 //! A committee that stops and starts again goes on where it was.
 
+use futures_util::future::join_all;
+
 use super::committee::{Committee, stop_all, until, until_settled};
 
 /// One checkpoint and some more heights.
@@ -22,17 +24,18 @@ async fn a_restarted_committee_has_the_same_chain_and_goes_on() {
         members[3].certified().await >= HEIGHTS
     })
     .await;
-    let mut headers = Vec::new();
     let mut certified = u64::MAX;
     for member in &members {
         member.assert_no_evidence().await;
         certified = certified.min(member.certified().await);
     }
-    for height in 1..=certified {
+    // All at once: each answer waits for processors that the chain keeps busy.
+    let headers = join_all((1..=certified).map(async |height| {
         let certificate = members[0].certificate(height).await;
         assert_eq!(certificate.header, members[1].header(height).await);
-        headers.push(certificate);
-    }
+        certificate
+    }))
+    .await;
     assert_eq!(headers.last().unwrap().header.transactions_total, 20);
     stop_all(members).await;
 
@@ -42,11 +45,12 @@ async fn a_restarted_committee_has_the_same_chain_and_goes_on() {
             member.certified().await >= certified
         })
         .await;
-        for certificate in &headers {
+        join_all(headers.iter().map(async |certificate| {
             let height = certificate.header.height.0;
             assert_eq!(member.header(height).await, certificate.header);
             assert_eq!(member.certificate(height).await, *certificate);
-        }
+        }))
+        .await;
     }
     members[1].submit("after the restart").await.unwrap();
     until_settled(&members, 21).await;
