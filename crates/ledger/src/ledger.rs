@@ -140,7 +140,17 @@ impl Ledger {
         genesis: &Genesis,
         head: Header,
         history: Peaks,
-        entries: impl Iterator<Item = (StateKey, Vec<u8>)>,
+        mut entries: impl Iterator<Item = (StateKey, Vec<u8>)>,
+    ) -> Result<Self, LedgerError> {
+        Self::restore_from(genesis, head, history, &mut entries)
+    }
+
+    /// Not generic, so that it is compiled once, and here.
+    fn restore_from(
+        genesis: &Genesis,
+        head: Header,
+        history: Peaks,
+        entries: &mut dyn Iterator<Item = (StateKey, Vec<u8>)>,
     ) -> Result<Self, LedgerError> {
         let rules = Arc::new(Rules::new(genesis)?);
         let ours = (rules.chain(), rules.shard());

@@ -34,6 +34,7 @@ pub(crate) struct Kept {
 
 impl Kept {
     /// Those in a configuration's data directory, which are sealed as hard as the identity is.
+    #[inline]
     pub(crate) fn new(config: &Config, passphrase: Arc<Passphrase>) -> Self {
         let identity = Keystore::read(&config.identity_keystore);
         Self {
@@ -53,6 +54,7 @@ impl Kept {
     }
 
     /// The encryption keys that were made for an epoch.
+    #[inline]
     pub(crate) fn encryption_keys(&self, epoch: Epoch) -> Vec<EncryptionKey> {
         let made = list(&self.directory, &format!("{ENCRYPTION}-{epoch}"));
         let made = made.into_iter().filter_map(|(_, key)| match key {
@@ -63,6 +65,7 @@ impl Kept {
     }
 
     /// Whether there is a key at all that a share can be encrypted to.
+    #[inline]
     pub(crate) fn can_open(&self) -> bool {
         !list(&self.directory, ENCRYPTION).is_empty()
     }
@@ -81,6 +84,7 @@ impl Kept {
     }
 
     /// The secret of an encryption key, if it is here.
+    #[inline]
     pub(crate) fn encryption(
         &self,
         wanted: &EncryptionKey,
@@ -108,6 +112,7 @@ impl Kept {
     }
 
     /// The share that belongs to a key, and where it is, if it is here.
+    #[inline]
     pub(crate) fn share(
         &self,
         wanted: &ThresholdKey,
@@ -122,12 +127,14 @@ impl Kept {
     }
 
     /// Whether the share that belongs to a key is here.
+    #[inline]
     pub(crate) fn has_share(&self, wanted: &ThresholdKey) -> bool {
         let mut here = list(&self.directory, SHARE).into_iter();
         here.any(|(_, key)| key == PublicKey::Share(*wanted))
     }
 
     /// Destroys the shares that the validator has run with, but this one, and what opened those of epochs up to the present one.
+    #[inline]
     pub(crate) fn forget_used(
         &self,
         own: Option<&ThresholdKey>,
@@ -176,11 +183,13 @@ impl Kept {
     }
 
     /// The dealing that the validator has made in a ceremony. A second one would be a lie.
+    #[inline]
     pub(crate) fn dealing(&self, ceremony: &CeremonyId) -> Option<Vec<u8>> {
         fs::read(self.path(DEALING, &ceremony.0)).ok()
     }
 
     /// Puts a dealing on the disk, and drops those of earlier ceremonies but the last few, which may go on as well. It is public.
+    #[inline]
     pub(crate) fn keep_dealing(
         &self,
         ceremony: &CeremonyId,
@@ -211,6 +220,7 @@ impl Kept {
 }
 
 /// The shares that a validator has made for itself.
+#[inline]
 pub(crate) fn shares(data_dir: &Path) -> Vec<PathBuf> {
     let own = data_dir.join(DIRECTORY);
     let founding = own.join(FOUNDING);
@@ -219,6 +229,7 @@ pub(crate) fn shares(data_dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Key stores of a kind that can be opened, with what they hold. One whose sealing key is gone is of no use.
+#[inline]
 fn list(directory: &Path, kind: &str) -> Vec<(PathBuf, PublicKey)> {
     let files = files(directory, kind).into_iter();
     let stores = files.filter_map(|path| {
@@ -233,6 +244,7 @@ fn ending(kind: &str) -> &'static str {
     if kind == DEALING { ".bin" } else { ".json" }
 }
 
+#[inline]
 fn files(directory: &Path, kind: &str) -> Vec<PathBuf> {
     let Ok(entries) = fs::read_dir(directory) else {
         return Vec::new();

@@ -1,4 +1,6 @@
 //! One validator as a process: its threads, its sockets and its disk.
+//!
+//! `#[inline]` marks what runs seldom here: it is compiled with the command that uses it, which is not optimised (ADR 0058).
 #![forbid(unsafe_code)]
 // They panic where they cannot write.
 #![deny(clippy::print_stdout, clippy::print_stderr)]

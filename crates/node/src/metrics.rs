@@ -193,6 +193,7 @@ pub struct Metrics {
 impl Metrics {
     /// Those of a member. Whatever can be refused starts at 0, or the first refusal would be no increase.
     #[must_use]
+    #[inline]
     pub fn new(committee: &Committee, me: ValidatorIndex, pool: &PoolLimits) -> Self {
         let metrics = Self::default();
         let labels = BuildLabels {
@@ -253,6 +254,7 @@ impl Metrics {
 
     /// Registers all metrics under the prefix `quorate`.
     #[must_use]
+    #[inline]
     pub fn registry(&self) -> Registry {
         let mut registry = Registry::with_prefix("quorate");
         let help = "1, with the version of the program and the validator's index";

@@ -51,19 +51,17 @@ mod workers;
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc as std_mpsc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
 use quorate_files::keystore::Secrets;
 use quorate_ledger::{Admission, AdmissionLimits};
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
-use quorate_store::disk::{Disk, DiskError, OsDisk};
+use quorate_store::disk::{AnyDisk, MemoryDisk, OsDisk};
 use quorate_sync::{Root, Trust};
 use quorate_types::{Committee, Genesis, Round, RulesNumber, Timestamp, ValidatorIndex};
 use quorate_validator::{BlsCryptography, Cryptography, KeyError, Pool, PoolLimits};
@@ -147,7 +145,8 @@ pub struct StartOptions {
 
 /// A running validator.
 ///
-/// What starts and ends it gives boxed futures: the body of an `async fn` is compiled in each crate that awaits it.
+/// What starts and ends it is compiled with its caller, which need not be optimised, and so is all that is `async` or `#[inline]`
+/// below that. What runs under load is started by plain functions, which are compiled here (ADR 0058).
 pub struct Node {
     addresses: Addresses,
     shared: Arc<Shared>,
@@ -167,37 +166,23 @@ impl Node {
     ///
     /// # Errors
     /// [`NodeError`]: nothing was left running.
-    pub fn start(config: Config, secrets: Secrets) -> BoxFuture<'static, Result<Self, NodeError>> {
-        Self::start_how(config, secrets, StartOptions::default())
+    pub async fn start(config: Config, secrets: Secrets) -> Result<Self, NodeError> {
+        Self::start_how(config, secrets, StartOptions::default()).await
     }
 
     /// As [`Node::start`], for special circumstances. While the disk is full it is tried again.
     ///
     /// # Errors
     /// [`NodeError`]: nothing was left running.
-    pub fn start_how(
-        config: Config,
-        secrets: Secrets,
-        how: StartOptions,
-    ) -> BoxFuture<'static, Result<Self, NodeError>> {
-        Box::pin(Self::start_with_room(config, secrets, how))
-    }
-
-    async fn start_with_room(
+    pub async fn start_how(
         config: Config,
         secrets: Secrets,
         how: StartOptions,
     ) -> Result<Self, NodeError> {
-        let disks = |log: &Path| {
-            Ok(Disks {
-                log: OsDisk::open(log)?,
-                tables: None,
-            })
-        };
         let mut told = false;
         loop {
             let (config, secrets) = (config.clone(), secrets.duplicate());
-            match Box::pin(Self::start_with(config, secrets, disks, how)).await {
+            match Box::pin(Self::start_with(config, secrets, None, how)).await {
                 Err(error) if error.passes() => {
                     if !std::mem::replace(&mut told, true) {
                         tracing::error!("{error}: the validator starts as soon as that has passed");
@@ -209,26 +194,29 @@ impl Node {
         }
     }
 
-    /// As [`Node::start`], with the log on a disk of the caller's, which may be one that fills up and fails on demand, and the tables
+    /// As [`Node::start`], with the log on a simulated disk, which fills up and fails on demand, and the tables
     /// on another such disk, or in the data directory.
     ///
     /// # Errors
     /// [`NodeError`]: nothing was left running.
-    pub async fn start_on<D: Disk + 'static>(
+    pub async fn start_on(
         config: Config,
         secrets: Secrets,
-        log: D,
-        tables: Option<D>,
+        log: MemoryDisk,
+        tables: Option<MemoryDisk>,
     ) -> Result<Self, NodeError> {
         let how = StartOptions::default();
-        let disks = |_: &Path| Ok(Disks { log, tables });
-        Box::pin(Self::start_with(config, secrets, disks, how)).await
+        let disks = Disks {
+            log: AnyDisk::Memory(log),
+            tables: tables.map(AnyDisk::Memory),
+        };
+        Box::pin(Self::start_with(config, secrets, Some(disks), how)).await
     }
 
-    async fn start_with<D: Disk + 'static>(
+    async fn start_with(
         config: Config,
         secrets: Secrets,
-        disks: impl FnOnce(&Path) -> Result<Disks<D>, DiskError>,
+        disks: Option<Disks>,
         how: StartOptions,
     ) -> Result<Self, NodeError> {
         open_files::raise();
@@ -458,10 +446,7 @@ impl Node {
 
         shared.submit_again(waiting).await;
         let mut servers = listeners.serve(&shared, &tls, &stop, &stop_requested).await;
-        for peer in peers.iter().flatten().cloned() {
-            let follow = peer.follow(stop.clone());
-            servers.push(threads::spawn_task("peer", &fatal_in, follow));
-        }
+        servers.extend(listen::follow_peers(peers, fetches, &shared, &stop));
         let backfill = sync::Backfill {
             shared: Arc::clone(&shared),
             peers: sync_clients(&channels_to),
@@ -479,8 +464,6 @@ impl Node {
             let dealer = dealer::run(dealer, stop.clone());
             servers.push(threads::spawn_task("dealer", &fatal_in, dealer));
         }
-        let fetches = fetches::run(fetches, peers, stop.clone());
-        servers.push(threads::spawn_task("fetches", &fatal_in, fetches));
         Ok(Self {
             addresses,
             shared,
@@ -540,11 +523,7 @@ impl Node {
     ///
     /// # Errors
     /// The first error that a thread met since the start, or a thread that panicked.
-    pub fn shutdown(self) -> BoxFuture<'static, Result<(), NodeError>> {
-        Box::pin(self.end())
-    }
-
-    async fn end(mut self) -> Result<(), NodeError> {
+    pub async fn shutdown(mut self) -> Result<(), NodeError> {
         let broken = self.broken;
         let stopped = if broken {
             let stopped = tokio::time::timeout(RELEASE_TIMEOUT, self.stop_all());

@@ -13,6 +13,7 @@ use crate::{kept, runtime, started};
 /// Makes `share_keystore` the share of the sitting committee, if that is `next_share_keystore`, one that the validator made
 /// for itself, or the one that it last ran with. Files that cannot be read are left to whoever uses them, and says why.
 #[must_use]
+#[inline]
 pub fn locate(mut config: Config) -> Config {
     let Some((found, sits)) = find(&config) else {
         return config;
@@ -31,6 +32,7 @@ pub fn locate(mut config: Config) -> Config {
 
 /// The share to run with, if that is not `share_keystore`, and whether the committee that sits has it. Nothing is changed.
 #[must_use]
+#[inline]
 pub fn find(config: &Config) -> Option<(PathBuf, bool)> {
     let wanted = sitting(config);
     let last = started::last_share(&config.data_dir);
@@ -50,12 +52,14 @@ pub fn find(config: &Config) -> Option<(PathBuf, bool)> {
 
 /// Whether there is no share at all: none was ever made, or it is erased.
 #[must_use]
+#[inline]
 pub fn is_missing(config: &Config) -> bool {
     let path = &config.share_keystore;
     !path.exists() || Keystore::read(path).is_ok_and(|keystore| keystore.is_erased(path))
 }
 
 /// The validator's key in the committee that sits, as far as the data directory knows.
+#[inline]
 fn sitting(config: &Config) -> Option<ThresholdKey> {
     let genesis = genesis_file::read(&config.genesis).ok()?;
     let (committee, _) = runtime::present(&config.data_dir, &genesis).ok()?;
@@ -67,6 +71,7 @@ fn sitting(config: &Config) -> Option<ThresholdKey> {
 }
 
 /// The key of the share in a key store, unless it is erased.
+#[inline]
 fn opens(path: &Path) -> Option<ThresholdKey> {
     let keystore = Keystore::read(path).ok()?;
     match keystore.public() {

@@ -46,6 +46,7 @@ pub enum StartedError {
 
 /// Makes sure that an empty data directory is that of a validator that never ran, or that the operator knows better
 /// (`lost`).
+#[inline]
 pub(crate) fn check(config: &Config, lost: bool) -> Result<(), StartedError> {
     let mark = mark_of(&config.share_keystore);
     let log = config.data_dir.join(crate::runtime::LOG_DIRECTORY);
@@ -60,6 +61,7 @@ pub(crate) fn check(config: &Config, lost: bool) -> Result<(), StartedError> {
 }
 
 /// Whether a validator has run with this share in this epoch, or may have.
+#[inline]
 pub(crate) fn has_run(config: &Config, epoch: Epoch) -> bool {
     let Ok(text) = std::fs::read_to_string(mark_of(&config.share_keystore)) else {
         return mark_of(&config.share_keystore).exists();
@@ -72,6 +74,7 @@ pub(crate) fn has_run(config: &Config, epoch: Epoch) -> bool {
 
 /// Marks that a validator runs with the share. To be called once the log is there and before anything leaves: a start that
 /// failed earlier leaves no mark, so that it can be repeated.
+#[inline]
 pub(crate) fn mark(config: &Config, epoch: Epoch) -> Result<(), StartedError> {
     let text = [TEXT, format!("{EPOCH}{epoch}\n").as_bytes()].concat();
     write_changed(&mark_of(&config.share_keystore), &text)?;
@@ -82,6 +85,7 @@ pub(crate) fn mark(config: &Config, epoch: Epoch) -> Result<(), StartedError> {
 }
 
 /// Notes that no validator needs the share any more, if one did.
+#[inline]
 pub(crate) fn release(share: &Path) {
     if needed(share).is_none() {
         return;
@@ -93,6 +97,7 @@ pub(crate) fn release(share: &Path) {
 
 /// The mark by which a validator still needs a share, if there is one.
 #[must_use]
+#[inline]
 pub fn needed(share: &Path) -> Option<PathBuf> {
     let mark = mark_of(share);
     let over = std::fs::read(&mark).is_ok_and(|text| text == OVER);
@@ -111,11 +116,13 @@ pub(crate) fn has_mark(share: &Path) -> bool {
 }
 
 /// Where the share was that the validator last ran with.
+#[inline]
 pub(crate) fn last_share(data_dir: &Path) -> Option<PathBuf> {
     let path = std::fs::read(data_dir.join(SHARE)).ok()?;
     Some(PathBuf::from(OsStr::from_bytes(&path)))
 }
 
+#[inline]
 fn write_changed(path: &Path, text: &[u8]) -> Result<(), WriteError> {
     if std::fs::read(path).is_ok_and(|found| found == text) {
         return Ok(());

@@ -3,10 +3,12 @@
 //! [`OsDisk`] is the real one; [`MemoryDisk`] is a deterministic one that loses, tears and reorders whatever was not synced.
 //! Writing is durable only after [`DiskFile::sync`]; a new or removed *name* only after [`Disk::sync_directory`].
 
+mod any;
 mod memory;
 mod os;
 mod random;
 
+pub use self::any::{AnyDisk, AnyFile};
 pub use self::memory::{DiskStats, MemoryDisk, MemoryFile};
 pub use self::os::{OsDisk, OsFile};
 

@@ -4,7 +4,7 @@
 //!   one sync make everything that waits durable; what was acknowledged is read back unchanged, or opening fails and says where.
 //! - [`tables`]: transactional tables over redb for what can be rebuilt or verified: indices, certificates, state.
 //! - [`disk`]: the few file operations both need. [`disk::OsDisk`] is the real file system; [`disk::MemoryDisk`] is a simulated one that
-//!   loses, tears and reorders whatever was not synced, fills up, fails and decays on demand, all from a seed.
+//!   loses, tears and reorders whatever was not synced, fills up, fails and decays on demand, all from a seed. [`disk::AnyDisk`] is either.
 //!
 //! The crate stores bytes and does not know what they mean. It has no threads of its own and every call blocks until the disk is
 //! done: give each store a thread. The model: a disk may lose or tear what was not synced, and may return damaged bytes later; it

@@ -155,6 +155,7 @@ impl<H: Home> Anchors<H> {
 }
 
 /// What came of handing in what the beacon has said.
+#[inline]
 fn handed_in(beacon: &Remote, result: Result<(), SubmitError>) -> Result<(), Trouble> {
     match result {
         Ok(()) => Ok(()),
@@ -174,6 +175,7 @@ fn handed_in(beacon: &Remote, result: Result<(), SubmitError>) -> Result<(), Tro
     }
 }
 
+#[inline]
 fn known(beacon: &Remote, answer: &GetBeaconResponse, shard: ShardId) -> Result<Known, Trouble> {
     let mut shards = answer.shards.iter();
     let found = shards.find(|found| found.shard == shard.0);

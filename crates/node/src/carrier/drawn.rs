@@ -35,6 +35,7 @@ pub struct Draws {
 impl Draws {
     /// For a shard of a network, of these validators of its beacon. None if it has no beacon, or nobody can be asked.
     #[must_use]
+    #[inline]
     pub fn new(network: &Network, shard: ShardId, remotes: Vec<Remote>) -> Option<Self> {
         let beacon = network.beacon.as_ref()?;
         Some(Self {
@@ -77,6 +78,7 @@ impl Draws {
         told.map_err(|why| remote.lies(why))
     }
 
+    #[inline]
     fn verify(
         &self,
         certificate: &Certificate,

@@ -42,6 +42,7 @@ pub(crate) struct Reports {
 
 impl Reports {
     /// For a shard, to these validators of the beacon: at least one.
+    #[inline]
     pub(crate) fn new(
         shard: ShardId,
         place: Place,
@@ -96,6 +97,7 @@ impl Reports {
     }
 
     /// What the beacon may still lack: one report ejects a member.
+    #[inline]
     fn due(&mut self) -> Vec<Conviction> {
         let mut due: Vec<Conviction> = Vec::new();
         for found in self.convictions.borrow_and_update().iter() {
@@ -152,6 +154,7 @@ fn is_over(
 }
 
 /// Whether the beacon is done with a report, by one validator's word.
+#[inline]
 fn over(beacon: &GetBeaconResponse, shard: ShardId, conviction: &Conviction) -> Option<Over> {
     let key = &conviction.identity.0[..];
     if beacon.ejected.iter().any(|ejected| *ejected == key) {

@@ -7,6 +7,7 @@ use prometheus_client::registry::Registry;
 const OPEN_METRICS: &str = "application/openmetrics-text";
 
 /// The type of the page, and the page: OpenMetrics for those who accept it, and the older text format for everybody else.
+#[inline]
 pub(crate) fn encode(registry: &Registry, accept: Option<&HeaderValue>) -> (&'static str, String) {
     let mut text = String::new();
     prometheus_client::encoding::text::encode(&mut text, registry)
@@ -21,6 +22,7 @@ pub(crate) fn encode(registry: &Registry, accept: Option<&HeaderValue>) -> (&'st
 }
 
 /// The same in the older format, where a counter's description has the `_total` that its samples have.
+#[inline]
 fn older(text: &str) -> String {
     let mut older = String::with_capacity(text.len());
     let mut lines = text.lines().filter(|line| *line != "# EOF").peekable();

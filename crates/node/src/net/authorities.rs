@@ -63,6 +63,7 @@ impl Authorities {
     ///
     /// # Errors
     /// [`AuthoritiesError`].
+    #[inline]
     pub fn read(file: Option<&Path>) -> Result<Self, AuthoritiesError> {
         let given = file.map(certificates).transpose()?;
         let mut roots = RootCertStore::empty();
@@ -94,6 +95,7 @@ impl Authorities {
     ///
     /// # Errors
     /// What rustls says.
+    #[inline]
     pub fn client_config(&self) -> Result<ClientConfig, Error> {
         let settings = ClientConfig::builder_with_provider(Arc::new(default_provider()))
             .with_safe_default_protocol_versions()?
@@ -103,6 +105,7 @@ impl Authorities {
     }
 }
 
+#[inline]
 fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, AuthoritiesError> {
     let path = || file.to_owned();
     let text = read_text(file).map_err(|source| AuthoritiesError::Read {

@@ -48,6 +48,7 @@ impl rcgen::SigningKey for Signer {
 }
 
 /// The certificate of `secret` for one network.
+#[inline]
 pub(super) fn certified_key(
     secret: &IdentitySecret,
     network: &str,

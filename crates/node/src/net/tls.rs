@@ -45,6 +45,7 @@ impl PeerTls {
     ///
     /// # Errors
     /// [`TlsError`].
+    #[inline]
     pub fn new(
         committee: &Committee,
         me: ValidatorIndex,
@@ -79,6 +80,7 @@ impl PeerTls {
     ///
     /// # Errors
     /// [`TlsError`].
+    #[inline]
     pub fn for_ceremony(
         identities: Vec<IdentityKey>,
         me: ValidatorIndex,
@@ -88,6 +90,7 @@ impl PeerTls {
     }
 
     /// Makes the certificate of member `me` and the server's configuration.
+    #[inline]
     fn for_members(
         identities: Vec<IdentityKey>,
         name: String,
@@ -154,6 +157,7 @@ impl PeerTls {
 
     /// The configuration to accept other members with.
     #[must_use]
+    #[inline]
     pub fn server_config(&self) -> Arc<ServerConfig> {
         self.server.clone()
     }
@@ -162,6 +166,7 @@ impl PeerTls {
     ///
     /// # Errors
     /// [`TlsError::NoSuchMember`].
+    #[inline]
     pub fn client_config(&self, expected: ValidatorIndex) -> Result<Arc<ClientConfig>, TlsError> {
         let identity = self.identities.get(expected.position());
         let identity = *identity.ok_or(TlsError::NoSuchMember {
@@ -211,6 +216,7 @@ impl PeerTls {
     }
 }
 
+#[inline]
 fn server_config(
     key: &Arc<OwnKey>,
     network: &ServerName<'static>,

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use quorate_consensus::VerifiedBlock;
 use quorate_files::config::Pruning;
-use quorate_store::disk::DiskFile;
+use quorate_store::disk::AnyFile;
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::{Position, WalError, WalReader};
 use quorate_types::{BlockId, BlockRef, Encode, Round, ValidatorIndex};
@@ -65,9 +65,9 @@ struct Recent {
 
 impl BlockIndex {
     /// `lowest_kept`: blocks of lower rounds are pruned. `segments`: what is in the log.
-    pub(crate) fn new<F: DiskFile>(
+    pub(crate) fn new(
         me: ValidatorIndex,
-        reader: WalReader<F>,
+        reader: WalReader<AnyFile>,
         lowest_kept: Round,
         segments: Segments,
     ) -> Self {

@@ -40,6 +40,7 @@ pub(super) struct Reached {
 ///
 /// # Errors
 /// [`NodeError::Authorities`].
+#[inline]
 pub(super) fn reach(config: &Config, genesis: &Genesis) -> Result<Option<Reached>, NodeError> {
     let Some(network) = &genesis.network else {
         return Ok(None);
@@ -79,6 +80,7 @@ pub(super) fn reach(config: &Config, genesis: &Genesis) -> Result<Option<Reached
 }
 
 /// Carries until the node stops.
+#[inline]
 pub(super) fn start(
     shared: &Arc<Shared>,
     reached: Option<Reached>,
@@ -148,6 +150,7 @@ struct Own {
 
 impl Own {
     /// What is counted starts at 0.
+    #[inline]
     fn new(shared: &Arc<Shared>, other: ShardId) -> Self {
         let (metrics, shard) = (&shared.metrics, ShardLabel { shard: other.0 });
         drop(metrics.carried.get_or_create(&shard));
@@ -238,15 +241,18 @@ impl Home for Own {
         self.submit(Duty::Stop(Box::new(stop)).to_bytes()).await
     }
 
+    #[inline]
     fn is_replaced(&mut self, record: &EpochProof) -> bool {
         self.shared.is_replaced(record)
     }
 
+    #[inline]
     fn give_way(&mut self, record: &EpochProof, committee: Committee) -> Result<bool, Trouble> {
         let given = self.shared.give_way(record, committee);
         given.map_err(|error| Trouble::Home(error.into()))
     }
 
+    #[inline]
     fn note(&mut self, outcome: Outcome) {
         let (metrics, shard) = (
             &self.shared.metrics,
@@ -273,6 +279,7 @@ impl Home for Own {
 }
 
 /// What shows the beacon who goes on here, by the newest certified state, if those have made their key.
+#[inline]
 fn succession(shared: &Shared) -> Result<Option<Succession>, NodeError> {
     let newest = shared.archive.certified();
     let Some(state) = shared.archive.snapshot(newest) else {
@@ -291,6 +298,7 @@ fn succession(shared: &Shared) -> Result<Option<Succession>, NodeError> {
 }
 
 /// How far this shard has used the certificates of one that has stopped, by its newest certified state.
+#[inline]
 fn answer(shared: &Shared, stopped: ShardId, epoch: Epoch) -> Result<Option<Answer>, NodeError> {
     let newest = shared.archive.certified();
     let Some(state) = shared.archive.snapshot(newest) else {
@@ -312,6 +320,7 @@ fn answer(shared: &Shared, stopped: ShardId, epoch: Epoch) -> Result<Option<Answ
 }
 
 /// The last certificate up to a height that is of an epoch or one before it, if it is kept: epochs do not go back.
+#[inline]
 fn last_of(
     archive: &Archive,
     epoch: Epoch,

@@ -94,6 +94,7 @@ pub(crate) async fn run(mut dealer: Dealer, stop: CancellationToken) {
 
 impl Dealer {
     /// None if the validator has no passphrase to seal keys with: it then leaves all of this to others.
+    #[inline]
     pub(crate) fn new(shared: &Arc<Shared>, secrets: Secrets) -> Option<Self> {
         let (Some(kept), Some(share)) =
             (super::seats::kept(&shared.config, &secrets), secrets.share)
@@ -129,6 +130,7 @@ impl Dealer {
         }
     }
 
+    #[inline]
     fn step(&mut self) -> Result<(), NodeError> {
         let state = self.shared.archive.latest_snapshot();
         if let Some(next) = self.shared.successor() {
@@ -184,6 +186,7 @@ impl Dealer {
         }
     }
 
+    #[inline]
     fn keys_for(&mut self, epoch: Epoch) -> Vec<EncryptionKey> {
         let known = self.keys.take().filter(|(of, _)| *of == epoch);
         let known = known.unwrap_or_else(|| (epoch, self.kept.encryption_keys(epoch)));
@@ -205,6 +208,7 @@ impl Dealer {
         }
     }
 
+    #[inline]
     fn enrol(&mut self, epoch: Epoch, progress: &Progress) -> Result<(), NodeError> {
         let start = self.shared.committee.start().height;
         let named = |sitter: &Sitter| {
@@ -232,6 +236,7 @@ impl Dealer {
         Ok(())
     }
 
+    #[inline]
     fn deal(
         &mut self,
         what: Said,
@@ -271,6 +276,7 @@ impl Dealer {
     }
 
     /// Says that the next share is there, once it is on the disk.
+    #[inline]
     fn take_share(
         &mut self,
         state: &Snapshot,
@@ -296,6 +302,7 @@ impl Dealer {
     }
 
     /// The share that a ceremony gives this validator: from the disk, or put there from the dealings.
+    #[inline]
     fn next_share(
         &mut self,
         state: &Snapshot,
@@ -332,6 +339,7 @@ impl Dealer {
     }
 
     /// Destroys all encryption keys but this one, and those that were made for an epoch.
+    #[inline]
     fn keep_encryption(&self, epoch: Epoch, key: EncryptionKey) -> Result<(), NodeError> {
         let mut needed = self.kept.encryption_keys(epoch);
         needed.push(key);
@@ -341,6 +349,7 @@ impl Dealer {
 
     /// What opened this validator's share may be needed again, should it be away while the next ones are made: until the key is ordered with
     /// which it enrols for those.
+    #[inline]
     fn forget_what_opened_shares(&mut self, progress: &Progress) -> Result<(), NodeError> {
         let own = self.identity.public();
         let mut enrolled = progress.enrolled.0.iter();
@@ -356,6 +365,7 @@ impl Dealer {
     }
 
     /// Names the same members again, once their term is as old as the operator has it.
+    #[inline]
     fn refresh(&mut self, progress: &Progress) {
         let (committee, every) = (&self.shared.committee, self.shared.config.refresh_heights);
         let due = committee.start().height.0.saturating_add(every);
@@ -370,6 +380,7 @@ impl Dealer {
     }
 
     /// Names whom the beacon has drawn.
+    #[inline]
     fn pass_on(&mut self, progress: &Progress) {
         let told = self.shared.drawn.told();
         let Some(next) = told.and_then(|told| named(&told, progress)) else {
@@ -384,6 +395,7 @@ impl Dealer {
     }
 
     /// Says who sits next.
+    #[inline]
     fn name(&mut self, progress: &Progress, members: Vec<IdentityKey>, quorum: Option<u16>) {
         if self.is_on_its_way(Said::Named, progress.height) {
             return;
@@ -408,6 +420,7 @@ impl Dealer {
     }
 
     /// Says in the log who has to enrol before the key can be reshared.
+    #[inline]
     fn show_waiting(&mut self, progress: &Progress) {
         let own = progress.sitting.get(self.shared.me.position());
         let seats = own.and_then(|sitter| sitter.named.as_ref());
@@ -430,6 +443,7 @@ impl Dealer {
     }
 
     /// Shows how far the change is, in metrics and in the log.
+    #[inline]
     fn show(&mut self, progress: &Progress) {
         let metrics = &self.shared.metrics;
         let ceremony = progress.ceremony.as_ref();

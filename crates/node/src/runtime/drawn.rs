@@ -25,6 +25,7 @@ impl Drawn {
 }
 
 /// Whom a sitting member names, by the beacon's word and the shard's newest state: all members that have both name the same.
+#[inline]
 pub(super) fn named(told: &Told, progress: &Progress) -> Option<NextSeats> {
     let drawn = told.seats.as_ref()?;
     // Who is drawn for a lost shard makes a key elsewhere.

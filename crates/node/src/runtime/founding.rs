@@ -50,6 +50,7 @@ pub(crate) struct Founder {
 impl Founder {
     /// None unless the shard's network has a beacon, the configuration says where that is and where this validator is reached, and it can
     /// seal keys.
+    #[inline]
     pub(crate) fn new(
         config: &Config,
         genesis: &Genesis,
@@ -248,6 +249,7 @@ impl Shared {
     }
 
     /// Whether a record of the beacon's names a committee for this shard that nobody here has made.
+    #[inline]
     pub(super) fn is_replaced(&self, record: &EpochProof) -> bool {
         let key = &record.key.key;
         let is_later = key.shard == self.committee.shard() && key.epoch > self.committee.epoch();
@@ -260,6 +262,7 @@ impl Shared {
     }
 
     /// Goes over to that committee, if the record names it and the shard's last height is here. Others join whoever has that. Whether it does.
+    #[inline]
     pub(super) fn give_way(
         &self,
         record: &EpochProof,

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::time::{Duration, Instant};
 
-use quorate_store::disk::Disk;
+use quorate_store::disk::AnyDisk;
 use quorate_store::wal::{Position, Wal, WalError};
 use quorate_validator::{Effect, Record};
 
@@ -24,8 +24,8 @@ const PATIENCE: Duration = Duration::from_millis(10);
 
 /// Runs until the node stops and nothing waits any more. What waits for room on a full disk then was not promised to
 /// anybody. `marked`: the data directory has the mark of a rival who is gone.
-pub(crate) fn run<D: Disk>(
-    mut wal: Wal<D>,
+pub(crate) fn run(
+    mut wal: Wal<AnyDisk>,
     items: &Receiver<JournalItem>,
     marked: bool,
     shared: &Arc<Shared>,
@@ -47,8 +47,8 @@ pub(crate) fn run<D: Disk>(
 }
 
 /// Takes what comes next, and syncs if that is due. `false` if the node stops.
-fn turn<D: Disk>(
-    wal: &mut Wal<D>,
+fn turn(
+    wal: &mut Wal<AnyDisk>,
     items: &Receiver<JournalItem>,
     group: &mut Group,
     shared: &Arc<Shared>,
@@ -98,10 +98,10 @@ impl Group {
             .map_or(LOOK, |since| PATIENCE.saturating_sub(since.elapsed()))
     }
 
-    fn append<D: Disk>(
+    fn append(
         &mut self,
         item: JournalItem,
-        wal: &mut Wal<D>,
+        wal: &mut Wal<AnyDisk>,
         shared: &Shared,
     ) -> Result<(), NodeError> {
         self.since.get_or_insert_with(Instant::now);
@@ -126,7 +126,7 @@ impl Group {
     }
 
     /// Syncs what was appended, and does what waited for that. `false` if the node stopped before there was room for it.
-    fn sync<D: Disk>(&mut self, wal: &mut Wal<D>, shared: &Arc<Shared>) -> Result<bool, NodeError> {
+    fn sync(&mut self, wal: &mut Wal<AnyDisk>, shared: &Arc<Shared>) -> Result<bool, NodeError> {
         if self.is_empty() {
             return Ok(true);
         }
@@ -157,7 +157,7 @@ impl Group {
 }
 
 /// Removes the segments that nothing needs any more. Until the next look they do no harm, after a crash neither.
-fn cut<D: Disk>(wal: &mut Wal<D>, shared: &Shared) -> Result<(), WalError> {
+fn cut(wal: &mut Wal<AnyDisk>, shared: &Shared) -> Result<(), WalError> {
     let from = Position {
         segment: shared.log_from.load(Ordering::Relaxed),
         offset: 0,
@@ -172,7 +172,7 @@ fn cut<D: Disk>(wal: &mut Wal<D>, shared: &Shared) -> Result<(), WalError> {
 
 /// Flushes once there is room for that, and for all other files as well: what is durable is signed or sent next. `false` if the node
 /// stopped meanwhile.
-fn flush<D: Disk>(wal: &mut Wal<D>, shared: &Shared) -> Result<bool, NodeError> {
+fn flush(wal: &mut Wal<AnyDisk>, shared: &Shared) -> Result<bool, NodeError> {
     shared.room.after_others();
     let mut waits = false;
     let flushed = shared.room.write(|| {

@@ -21,6 +21,7 @@ use quorate_types::{Committee, ValidatorIndex};
 use super::Addresses;
 use super::api::Service;
 use super::error::NodeError;
+use super::fetches::{self, Fetch};
 use super::inbox::{Arrival, Inbox};
 use super::peers::Peer;
 use super::shared::Shared;
@@ -104,43 +105,16 @@ impl Listeners {
     ) -> Vec<JoinHandle<()>> {
         let service = Arc::new(Service::new(Arc::clone(shared), Arc::clone(stop_requested)));
         let health = Health::of_chain(shared.genesis.execution).await;
-        let peers = ConsensusApi::new(
-            Arc::clone(&service),
-            &shared.committee,
-            env!("CARGO_PKG_VERSION"),
-        );
-        let peers = serve_peers(
-            self.peer,
-            Arc::clone(tls),
-            peers,
-            SyncApi::new(Arc::clone(&service)),
-            stop.clone().cancelled_owned(),
-        );
         let (view, operator) = (Arc::clone(&service), Arc::clone(&service));
         let (admin_health, admin_stop) = (health.clone(), stop.clone().cancelled_owned());
         let admin =
             async move { serve_admin(self.admin, view, operator, &admin_health, admin_stop).await };
-        let http = self.http.map(|http| {
-            let (view, stop) = (Arc::clone(&service), stop.clone().cancelled_owned());
-            serving("http", shared, serve_http(http, view, stop))
-        });
-        let (public_health, public_stop) = (health.clone(), stop.clone().cancelled_owned());
-        let public = async move {
-            let options = ApiOptions::default();
-            serve_public(
-                self.public,
-                Arc::clone(&service),
-                service,
-                &public_health,
-                options,
-                public_stop,
-            )
-            .await
-        };
+        let http = self.http;
+        let http = http.map(|http| serve_to_browsers(http, &service, shared, stop));
         let mut tasks = vec![
-            serving("peer", shared, peers),
+            serve_to_peers(self.peer, tls, &service, shared, stop),
             serving("admin", shared, admin),
-            serving("public", shared, public),
+            serve_to_clients(self.public, health.clone(), service, shared, stop),
             serve_metrics(self.metrics, shared.metrics.registry(), stop.clone()),
             threads::spawn_task(
                 "health",
@@ -151,6 +125,47 @@ impl Listeners {
         tasks.extend(http);
         tasks
     }
+}
+
+/// Serves the other validators until the node stops.
+fn serve_to_peers(
+    listener: TcpListener,
+    tls: &Arc<PeerTls>,
+    service: &Arc<Service>,
+    shared: &Arc<Shared>,
+    stop: &CancellationToken,
+) -> JoinHandle<()> {
+    let version = env!("CARGO_PKG_VERSION");
+    let consensus = ConsensusApi::new(Arc::clone(service), &shared.committee, version);
+    let sync = SyncApi::new(Arc::clone(service));
+    let stop = stop.clone().cancelled_owned();
+    let server = serve_peers(listener, Arc::clone(tls), consensus, sync, stop);
+    serving("peer", shared, server)
+}
+
+/// Serves clients until the node stops.
+fn serve_to_clients(
+    listener: TcpListener,
+    health: Health,
+    service: Arc<Service>,
+    shared: &Arc<Shared>,
+    stop: &CancellationToken,
+) -> JoinHandle<()> {
+    let (view, options) = (Arc::clone(&service), ApiOptions::default());
+    let stop = stop.clone().cancelled_owned();
+    let server = async move { serve_public(listener, view, service, &health, options, stop).await };
+    serving("public", shared, server)
+}
+
+/// Serves browsers until the node stops.
+fn serve_to_browsers(
+    listener: TcpListener,
+    service: &Arc<Service>,
+    shared: &Arc<Shared>,
+    stop: &CancellationToken,
+) -> JoinHandle<()> {
+    let (view, stop) = (Arc::clone(service), stop.clone().cancelled_owned());
+    serving("http", shared, serve_http(listener, view, stop))
 }
 
 /// Runs a server; if it ends with an error, the node stops.
@@ -178,6 +193,7 @@ async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpListener, No
 }
 
 /// Serves `/metrics` until the node stops.
+#[inline]
 pub(crate) fn serve_metrics(
     listener: TcpListener,
     registry: Registry,
@@ -248,4 +264,18 @@ pub(crate) fn connect_peers(
         peers[index.position()] = Some(peer);
     }
     peers
+}
+
+/// Reads the peers' streams, and asks them for what the engine wants fetched, until the node stops.
+pub(crate) fn follow_peers(
+    peers: Vec<Option<Peer>>,
+    wanted: mpsc::UnboundedReceiver<(ValidatorIndex, Fetch)>,
+    shared: &Shared,
+    stop: &CancellationToken,
+) -> Vec<JoinHandle<()>> {
+    let follow = |peer: Peer| threads::spawn_task("peer", &shared.fatal, peer.follow(stop.clone()));
+    let mut tasks: Vec<_> = peers.iter().flatten().cloned().map(follow).collect();
+    let fetches = fetches::run(wanted, peers, stop.clone());
+    tasks.push(threads::spawn_task("fetches", &shared.fatal, fetches));
+    tasks
 }

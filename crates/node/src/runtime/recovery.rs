@@ -7,7 +7,7 @@ use bytes::Bytes;
 use quorate_consensus::{Options, VerifiedBlock};
 use quorate_files::config::Config;
 use quorate_ledger::Ledger;
-use quorate_store::disk::Disk;
+use quorate_store::disk::AnyDisk;
 use quorate_store::tables::Tables;
 use quorate_store::wal::{Position, RecordRef, Wal};
 use quorate_sync::Term;
@@ -53,11 +53,11 @@ pub(crate) fn ledger(
 }
 
 /// Replays the log.
-pub(crate) fn run<D: Disk>(
+pub(crate) fn run(
     config: &Config,
     ledger: Ledger,
     restored: Restored,
-    wal: &Wal<D>,
+    wal: &Wal<AnyDisk>,
     shared: &Arc<Shared>,
     lost: bool,
 ) -> Result<Recovered, NodeError> {

@@ -211,6 +211,7 @@ fn mark(data_dir: &Path, round: Round) -> Result<(), quorate_files::WriteError> 
 
 /// Refuses to start after two processes have signed, until the operator names the round to say that the other one is gone. Whether that
 /// was said just now.
+#[inline]
 pub(crate) fn check(data_dir: &Path, only_one: Option<Round>) -> Result<bool, NodeError> {
     let path = data_dir.join(MARK);
     let text = match std::fs::read_to_string(&path) {

@@ -57,6 +57,7 @@ pub(crate) fn kept(config: &Config, secrets: &Secrets) -> Option<Kept> {
 }
 
 /// Whether a committee has this validator, with a share that it holds or can find.
+#[inline]
 pub(crate) fn may_sit(committee: &Committee, kept: Option<&Kept>, secrets: &Secrets) -> bool {
     let Some(me) = committee.index_of(&secrets.identity.public()) else {
         return false;
@@ -170,6 +171,7 @@ async fn ask(peer: &mut Client, number: u32) -> Option<Arc<[u8]>> {
 }
 
 /// The share that the dealings hold for a member, if it is that of its seat.
+#[inline]
 fn recover(
     kept: &Kept,
     committee: &Committee,
@@ -195,6 +197,7 @@ fn recover(
 }
 
 /// A member's share of what a ceremony made.
+#[inline]
 pub(super) fn share_of(
     case: &Case,
     ceremony: &Ceremony,
@@ -275,6 +278,7 @@ pub(super) fn sequence_after(known: u64) -> u64 {
 }
 
 /// Where a validator is reached by the others, as far as its configuration tells.
+#[inline]
 pub(super) fn address_of(config: &Config, own: &IdentityKey) -> String {
     let listed = config.peers.iter().find(|peer| peer.identity == *own);
     listed.map_or_else(
@@ -298,6 +302,7 @@ pub(crate) struct Newcomer<'a> {
 
 impl<'a> Newcomer<'a> {
     /// None unless the configuration says where to enrol: in `enrol_at`, or where it says where the shards are.
+    #[inline]
     pub(crate) fn new(
         config: &'a Config,
         genesis: &'a Genesis,
@@ -417,6 +422,7 @@ impl<'a> Newcomer<'a> {
 }
 
 /// Writes down where members are, for the start of their term.
+#[inline]
 pub(super) fn remember(data_dir: &Path, seats: &[Seat]) -> Result<(), KeystoreError> {
     let lines = seats.iter();
     let lines = lines.map(|seat| format!("{} {}\n", seat.identity.to_hex(), seat.address));
@@ -450,6 +456,7 @@ fn came_by_itself(data_dir: &Path, committee: &Committee) -> bool {
 }
 
 /// What opened a member's share, if the committee has it from a ceremony on the log.
+#[inline]
 pub(super) fn opened_by(
     pieces: &dyn quorate_ledger::duties::Pieces,
     committee: &Committee,
@@ -464,6 +471,7 @@ pub(super) fn opened_by(
 /// A committee sits that does without this validator, or with a new share of it: the shares that it ran with before are of no use, and
 /// dangerous, also the operator's. Unless the committee changed by hand: then operators erase what they made. `own` is the present share,
 /// with what opened it.
+#[inline]
 pub(crate) fn forget_old_shares(
     config: &Config,
     committee: &Committee,
@@ -504,6 +512,7 @@ pub(crate) fn forget_old_shares(
 }
 
 /// Whether a key store has a share, and not this one.
+#[inline]
 fn is_old(path: &Path, own: Option<ThresholdKey>) -> bool {
     let keystore = Keystore::read(path);
     keystore.is_ok_and(|keystore| match keystore.public() {
@@ -513,6 +522,7 @@ fn is_old(path: &Path, own: Option<ThresholdKey>) -> bool {
 }
 
 /// Adds the members of a committee that the configuration does not know, at the addresses that they enrolled with.
+#[inline]
 pub(crate) fn complete_peers(config: &mut Config, committee: &Committee) {
     let known = std::fs::read_to_string(config.data_dir.join(ADDRESSES)).unwrap_or_default();
     for line in known.lines() {

@@ -243,6 +243,7 @@ pub(crate) struct Parts {
 
 impl Shared {
     /// The receiver resolves, to an error, once nobody uses this any more and the store is closed.
+    #[inline]
     pub(crate) fn new(parts: Parts, channels: Channels) -> (Self, oneshot::Receiver<Infallible>) {
         let members = parts.committee.members().len();
         let (_released, released) = oneshot::channel();

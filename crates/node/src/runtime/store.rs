@@ -6,7 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate_store::disk::{Disk, DiskError};
+use quorate_store::disk::{AnyDisk, Disk, DiskError, OsDisk};
 use quorate_store::tables::{Batch, Patience, Table, Tables, TablesOptions};
 use quorate_store::wal::{Wal, WalOptions};
 use quorate_types::{Blake3, DomainTag, Execution, Genesis, IdentityKey};
@@ -30,9 +30,9 @@ const OPAQUE_CACHE_BYTES: usize = 4 << 20;
 const LOG_CREATED: &[u8] = b"log_created";
 
 /// An opened data directory.
-pub(crate) struct Store<D: Disk> {
+pub(crate) struct Store {
     pub(crate) tables: Arc<Tables>,
-    pub(crate) wal: Wal<D>,
+    pub(crate) wal: Wal<AnyDisk>,
     pub(crate) segments: Segments,
 }
 
@@ -43,29 +43,35 @@ pub(crate) struct Owner<'a> {
     pub(crate) identity: &'a IdentityKey,
 }
 
-/// Where the files of a store are, when not all in its directory.
-pub(crate) struct Disks<D> {
+/// Where the files of a store are.
+pub(crate) struct Disks {
     /// The log's.
-    pub(crate) log: D,
+    pub(crate) log: AnyDisk,
     /// The tables', if not the directory's.
-    pub(crate) tables: Option<D>,
+    pub(crate) tables: Option<AnyDisk>,
 }
 
-/// Opens or creates the store of one validator of one chain, on the disks that `disks` opens. Its tables wait for `room`.
-pub(crate) fn open<D: Disk>(
+/// Opens or creates the store of one validator of one chain, on these disks or in its directory. Its tables wait for `room`.
+pub(crate) fn open(
     directory: &Path,
-    disks: impl FnOnce(&Path) -> Result<Disks<D>, DiskError>,
+    disks: Option<Disks>,
     owner: Owner<'_>,
     segment_bytes: u64,
     room: &Arc<Room>,
-) -> Result<Store<D>, NodeError> {
+) -> Result<Store, NodeError> {
     let unusable = |error: DiskError| NodeError::DataDirectory {
         path: directory.to_owned(),
         error,
     };
     create_directory(directory).map_err(|error| unusable(error.into()))?;
     let log_directory = directory.join(LOG_DIRECTORY);
-    let disks = disks(&log_directory).map_err(unusable)?;
+    let disks = match disks {
+        Some(disks) => disks,
+        None => Disks {
+            log: AnyDisk::Os(OsDisk::open(&log_directory).map_err(unusable)?),
+            tables: None,
+        },
+    };
     let no_log = disks.log.list().map_err(unusable)?.is_empty();
     // The tables are opened first: their lock keeps a second process off the log too.
     let room = Arc::clone(room);

@@ -13,7 +13,7 @@ use std::path::Path;
 
 use quorate_files::keystore::Secrets;
 use quorate_files::{Audience, Existing, write_file};
-use quorate_store::disk::Disk;
+use quorate_store::disk::AnyDisk;
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::Wal;
 use quorate_sync::{Root, Term};
@@ -69,6 +69,7 @@ pub(crate) fn present(
 }
 
 /// Which committee sits by the tables, where the file is gone: writes the file again.
+#[inline]
 pub(crate) fn recover(
     data_dir: &Path,
     genesis: &Genesis,
@@ -119,6 +120,7 @@ pub(super) fn recorded(tables: &Tables) -> Result<Option<Term>, NodeError> {
 }
 
 /// If the tables hold the state of a later term than the file names, a crash came in between: writes the file, and says so.
+#[inline]
 pub(crate) fn catch_up(
     data_dir: &Path,
     genesis: &Genesis,
@@ -180,12 +182,13 @@ pub(crate) enum Begun {
 
 /// Begins a term in the store, once, if the state that it begins with is there: of what the log holds until now nothing counts
 /// any more.
-pub(crate) fn enter<D: Disk>(
+#[inline]
+pub(crate) fn enter(
     committee: &Committee,
     term: Option<&Term>,
     me: ValidatorIndex,
     tables: &Tables,
-    wal: &mut Wal<D>,
+    wal: &mut Wal<AnyDisk>,
     head: Option<&Header>,
 ) -> Result<Begun, NodeError> {
     let Some(term) = term else {

@@ -46,6 +46,7 @@ pub(super) async fn run(shared: Arc<Shared>, health: Health, stop: CancellationT
 }
 
 /// Shows what nothing else has an occasion to.
+#[inline]
 fn measure(shared: &Shared) {
     let metrics = &shared.metrics;
     for (peer, round) in (0..).zip(&shared.received) {
@@ -102,6 +103,7 @@ struct News {
 }
 
 impl News {
+    #[inline]
     fn new(shared: &Shared) -> Self {
         let peers = shared.connected.iter();
         Self {
@@ -112,6 +114,7 @@ impl News {
         }
     }
 
+    #[inline]
     fn tell(&mut self, shared: &Shared, waits: Option<Wait>) {
         let now = shared.now();
         let (mut came, mut gone) = (Vec::new(), Vec::new());

@@ -43,6 +43,7 @@ enum Line {
 
 /// Reads all lines. Answers how many there are, and how many name two different blocks of one slot that their author's signed heads
 /// show, or that are both in the log.
+#[inline]
 pub(super) fn check(directory: &Directory<'_>, tables: &Tables) -> Result<(u64, u64), Fault> {
     let failed = NodeError::system("evidence file");
     let file = match std::fs::File::open(directory.path.join(EVIDENCE_FILE)) {

@@ -50,6 +50,7 @@ const CHUNK_BYTES: usize = 256 * 1024;
 ///
 /// # Errors
 /// [`DatabaseError`]; there is no file then.
+#[inline]
 pub fn export(
     directory: &Directory<'_>,
     file: &Path,

@@ -43,6 +43,7 @@ pub struct FileSummary {
 ///
 /// # Errors
 /// [`DatabaseError::File`] says where what does not verify begins.
+#[inline]
 pub fn check_file(
     genesis: &Genesis,
     file: &Path,
@@ -74,6 +75,7 @@ impl ExportedState {
 ///
 /// # Errors
 /// As [`check_file`].
+#[inline]
 pub fn read_state(
     genesis: &Genesis,
     file: &Path,
@@ -100,6 +102,7 @@ pub fn read_state(
 ///
 /// # Errors
 /// [`DatabaseError`].
+#[inline]
 pub fn import(
     directory: &Directory<'_>,
     file: &Path,

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use quorate_files::config::Pruning;
-use quorate_store::disk::OsDisk;
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::Position;
 use quorate_types::{Genesis, GenesisError, Height, Round};
@@ -13,7 +12,6 @@ use super::super::archive::{Archive, ArchiveBatch, outcomes};
 use super::super::blocks::BlockIndex;
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
-use super::super::store::Disks;
 use super::super::{recovery, store, term};
 use super::{DatabaseError, Directory, Progress};
 
@@ -39,6 +37,7 @@ pub struct Freed {
 ///
 /// # Errors
 /// [`DatabaseError`].
+#[inline]
 pub fn prune(
     directory: &Directory<'_>,
     keep: &Pruning,
@@ -48,14 +47,8 @@ pub fn prune(
     let log_directory = directory.path.join(store::LOG_DIRECTORY);
     let tables_file = directory.path.join(store::TABLES_FILE);
     let before = (bytes_in(&log_directory)?, bytes_of(&tables_file)?);
-    let disks = |log: &Path| {
-        Ok(Disks {
-            log: OsDisk::open(log)?,
-            tables: None,
-        })
-    };
     let (owner, room) = (directory.owner(), Arc::default());
-    let opened = store::open(directory.path, disks, owner, keep.segment_bytes, &room);
+    let opened = store::open(directory.path, None, owner, keep.segment_bytes, &room);
     let opened = directory.opened(opened)?;
     let mut wal = opened.wal;
     let floor = Floor::restore(&opened.tables)?;

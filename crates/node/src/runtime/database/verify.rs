@@ -80,6 +80,7 @@ impl From<u64> for Good {
 ///
 /// # Errors
 /// [`DatabaseError`], if the directory cannot be opened at all.
+#[inline]
 pub fn verify(
     directory: &Directory<'_>,
     progress: Progress<'_>,

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use quorate_ledger::Ledger;
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_rpc::peer::v1::{GetCommitsRequest, GetStateChunkRequest, GetSyncPointRequest};
-use quorate_store::disk::Disk;
+use quorate_store::disk::AnyDisk;
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::{Position, Wal};
 use quorate_sync::{CommitRecord, Download, Place, Point, Request, Tail, Term, Trust};
@@ -89,9 +89,9 @@ struct Offer {
 
 impl Join<'_> {
     /// Runs until the state at some point is stored and verified. Waits for peers as long as it takes.
-    pub(crate) async fn run<D: Disk>(
+    pub(crate) async fn run(
         &self,
-        wal: &mut Wal<D>,
+        wal: &mut Wal<AnyDisk>,
         replay_from: Option<Position>,
     ) -> Result<(), NodeError> {
         let started = Instant::now();
@@ -364,11 +364,11 @@ impl Join<'_> {
     }
 
     /// Takes over the state, once it is all there. Returns how many entries it has.
-    fn finish<D: Disk>(
+    fn finish(
         &self,
         offer: &Offer,
         tail: &Tail,
-        wal: &mut Wal<D>,
+        wal: &mut Wal<AnyDisk>,
         logged: Own,
     ) -> Result<usize, NodeError> {
         let chunks = Parts(self.tables).chunks()?.into_iter();

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use quorate_store::disk::Disk;
+use quorate_store::disk::AnyDisk;
 use quorate_store::wal::{Position, Wal};
 use quorate_types::{Height, ValidatorIndex};
 use quorate_validator::{Carried, Logged};
@@ -21,8 +21,8 @@ pub(super) struct Own {
 
 impl Own {
     /// Reads the log. `author` made the own blocks whose transactions are wanted, the newest `room` bytes of them.
-    pub(super) fn read_back<D: Disk>(
-        wal: &Wal<D>,
+    pub(super) fn read_back(
+        wal: &Wal<AnyDisk>,
         replay_from: Option<Position>,
         me: ValidatorIndex,
         author: Option<ValidatorIndex>,
@@ -64,8 +64,8 @@ impl Own {
 
 /// Writes what binds this validator beyond `height` once more at the end of the log, so that replaying from there forgets none
 /// of it: the highest round for which it made a block, that it had forgotten some, votes. Returns where that begins.
-pub(crate) fn carry_over<D: Disk>(
-    wal: &mut Wal<D>,
+pub(crate) fn carry_over(
+    wal: &mut Wal<AnyDisk>,
     carried: Carried,
     height: Height,
 ) -> Result<Position, NodeError> {

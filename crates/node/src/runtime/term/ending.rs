@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate_consensus::{Checkpoint, Options, Verifier};
 use quorate_ledger::Ledger;
-use quorate_store::disk::Disk;
+use quorate_store::disk::AnyDisk;
 use quorate_store::tables::Tables;
 use quorate_store::wal::{RecordRef, Wal};
 use quorate_sync::Term;
@@ -32,12 +32,12 @@ pub(crate) fn last_batch(archive: &Archive, term: &Term) -> Result<ArchiveBatch,
 
 /// Goes on, from the last checkpoint and by the log alone, to where a term begins: what others may have nobody else to get from is
 /// not given up because a certificate was lacking. `false` if the log does not go so far.
-pub(crate) fn reach<D: Disk>(
+pub(crate) fn reach(
     genesis: &Genesis,
     identity: &IdentityKey,
     term: &Term,
     tables: &Arc<Tables>,
-    wal: &Wal<D>,
+    wal: &Wal<AnyDisk>,
 ) -> Result<bool, NodeError> {
     let committee = sat_before(tables, genesis)?;
     let follows = committee.epoch().0 + 1 == term.committee.epoch().0 || term.is_refounded();

@@ -137,6 +137,7 @@ pub(crate) async fn ask(peer: &mut Client, genesis: &Genesis) -> Option<Term> {
 }
 
 /// All validators of the configuration.
+#[inline]
 fn peers(
     config: &Config,
     genesis: &Genesis,

@@ -26,7 +26,7 @@ use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 use quorate_rpc::submit::v1::{
     GetOutcomeRequest, SubmitTransactionRequest, WaitFor, get_outcome_response,
 };
-use quorate_store::disk::Disk;
+use quorate_store::disk::MemoryDisk;
 use quorate_types::{
     AccountId, Allocation, AssetId, Body, Certificate, ChainId, Claim, DomainTag, Encode, Epoch,
     Execution, Genesis, GenesisAsset, Header, KeySignature, Member, MerkleProof, PastHead,
@@ -252,7 +252,7 @@ impl Committee {
         &self,
         config: Config,
         index: u16,
-        log_disk: impl Disk + 'static,
+        log_disk: MemoryDisk,
     ) -> Seat {
         let node = Node::start_on(config, self.secrets(index), log_disk, None);
         Seat::new(node.await.unwrap())
@@ -261,17 +261,17 @@ impl Committee {
     pub(crate) async fn start_on(
         &self,
         index: u16,
-        log_disk: impl Disk + 'static,
+        log_disk: MemoryDisk,
     ) -> Result<Seat, NodeError> {
         let node = Node::start_on(self.config(index), self.secrets(index), log_disk, None);
         node.await.map(Seat::new)
     }
 
-    pub(crate) async fn start_on_disks<D: Disk + 'static>(
+    pub(crate) async fn start_on_disks(
         &self,
         index: u16,
-        log: D,
-        tables: D,
+        log: MemoryDisk,
+        tables: MemoryDisk,
     ) -> Result<Seat, NodeError> {
         let node = Node::start_on(self.config(index), self.secrets(index), log, Some(tables));
         node.await.map(Seat::new)
