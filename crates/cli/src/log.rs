@@ -1,7 +1,8 @@
 //! The program's log, on standard error.
 
 use quorate_files::config::{Log, LogFormat};
-use tracing::{level_filters::LevelFilter, warn};
+use quorate_node::journey;
+use tracing::{Level, level_filters::LevelFilter, warn};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
@@ -16,7 +17,7 @@ const BESIDES: &str = "warn";
 /// Starts the log. A word that is no level silences nothing: it is told, and the default logged.
 pub(crate) fn start(log: &Log) -> anyhow::Result<()> {
     let Levels { filter, unknown } = Levels::read(&log.level);
-    let filter: Targets = filter.parse()?;
+    let filter = with_journeys(filter.parse()?);
     let lines = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         // Otherwise a line that cannot be written is told with `eprintln!`, which panics: on a full disk that takes a thread with it.
@@ -32,6 +33,14 @@ pub(crate) fn start(log: &Log) -> anyhow::Result<()> {
         );
     }
     Ok(())
+}
+
+/// Events at `trace` are left out of the program: HTTP/2 has hundreds. Journeys are told at `debug`, to those who ask for `trace`.
+fn with_journeys(filter: Targets) -> Targets {
+    if filter.would_enable(journey::TARGET, &Level::TRACE) {
+        return filter;
+    }
+    filter.with_target(journey::TARGET, LevelFilter::OFF)
 }
 
 /// A list such as `info,quorate_consensus=debug`, in the words of the filter.
@@ -76,6 +85,21 @@ impl Levels {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn journeys_are_told_at_trace_alone() {
+        for (text, is_told) in [
+            ("debug", false),
+            ("info,quorate=debug", false),
+            ("info,quorate_journey=debug", false),
+            ("trace", true),
+            ("info,quorate_journey=trace", true),
+        ] {
+            let filter = with_journeys(text.parse().unwrap());
+            let told = filter.would_enable(journey::TARGET, &Level::DEBUG);
+            assert_eq!(told, is_told, "{text}");
+        }
+    }
 
     #[test]
     fn no_word_silences_errors_but_off() {

@@ -111,7 +111,7 @@ impl FromStr for Mark {
 }
 
 fn is_told() -> bool {
-    tracing::enabled!(target: TARGET, tracing::Level::TRACE)
+    tracing::enabled!(target: TARGET, tracing::Level::DEBUG)
 }
 
 fn tell(step: Step, of: u64, with: u64, ago: u64) {
@@ -125,7 +125,7 @@ fn tell(step: Step, of: u64, with: u64, ago: u64) {
             .unwrap_or(u64::MAX)
             .saturating_sub(ago),
     };
-    tracing::trace!(target: TARGET, "{mark}");
+    tracing::debug!(target: TARGET, "{mark}");
 }
 
 /// A block passes a place.

@@ -259,7 +259,7 @@ mod tests {
     /// A block of round 8 by the first of two, committed at height 4.
     #[test]
     fn the_parts_of_a_way_add_up_to_it() {
-        let line = |mark: &str| format!("2026-01-01T00:00:00Z TRACE {TARGET}: {mark}\n");
+        let line = |mark: &str| format!("2026-01-01T00:00:00Z DEBUG {TARGET}: {mark}\n");
         let own = [
             "submitted 8 0 1000",
             "wanted 8 0 3000",
