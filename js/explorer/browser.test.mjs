@@ -89,6 +89,8 @@ before(async () => {
 });
 
 after(async () => {
+  // The page goes on asking: an answer that is being changed must not outlive the browser.
+  await page?.unrouteAll({ behavior: "ignoreErrors" });
   await browser?.close();
   for (const child of running.reverse()) await stop(child);
   await rm(work, { recursive: true, force: true });
