@@ -65,16 +65,6 @@ fn name(committee: &Committee) -> TcpListener {
     TcpListener::bind(("127.0.0.1", port)).unwrap()
 }
 
-/// A day is long: rounds that follow each other at once would only take processors from other tests.
-fn slow_down(committee: &Committee) {
-    for index in ALL {
-        let path = committee.config(index);
-        let mut config = Config::read(&path).unwrap();
-        config.pacing.busy_interval_ms = config.pacing.idle_interval_ms;
-        std::fs::write(path, config.to_toml()).unwrap();
-    }
-}
-
 /// The keys of a validator in another place, as if it had moved there: without its data, and without the mark that it ran.
 fn twin(committee: &Committee) -> PathBuf {
     let from = committee.path(&format!("validator-{TWICE}"));
@@ -140,7 +130,6 @@ async fn nothing_acknowledged_is_lost_on_a_bad_day() {
     open_files::raise();
     let mut committee = Committee::lay_out();
     let _silent = name(&committee);
-    slow_down(&committee);
     let small = committee.path(&format!("validator-{FULL}/data"));
     std::fs::create_dir_all(&small).unwrap();
     for index in ALL {
