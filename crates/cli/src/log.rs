@@ -35,7 +35,7 @@ pub(crate) fn start(log: &Log) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Events at `trace` are left out of the program: HTTP/2 has hundreds. Journeys are told at `debug`, to those who ask for `trace`.
+/// Events at `trace` are left out of the program: HTTP/2 has many. Journeys are told at `debug`, to those who ask for `trace`.
 fn with_journeys(filter: Targets) -> Targets {
     if filter.would_enable(journey::TARGET, &Level::TRACE) {
         return filter;
