@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use bytes::Bytes;
+use futures_util::stream::{self, StreamExt, TryStreamExt};
 use quorate_console::client::{Client, DEADLINE};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::transaction::{sign, submit_certified};
@@ -26,6 +27,8 @@ use crate::watch::{CERTIFICATE_LATENCY, CERTIFIED, HEIGHT, ROUND, TRANSACTIONS};
 /// Most heights that are compared and whose certificates are verified, evenly spread: each header has the hash of the
 /// one before, so the last one speaks for all.
 const SAMPLE: u64 = 256;
+/// How many heights are asked for at once: on a busy machine each answer waits for a processor.
+const AT_ONCE: usize = 32;
 /// How often to look whether all validators are as far as the first.
 const POLL: Duration = Duration::from_millis(50);
 /// How long a chain may take to order something.
@@ -90,9 +93,7 @@ pub(crate) async fn run(
     let sums = prove_accounts(network, last, trust, Height(common), own_lanes).await?;
     let heights = sample(common);
     let mut verified = Agreement::new(trust);
-    for height in &heights {
-        verified.compare(Height(*height), &clients, members).await?;
-    }
+    verified.compare(&heights, &clients, members).await?;
     let conservation = match network.genesis.network {
         None => {
             let allocations = network.genesis.allocations.iter();
@@ -221,9 +222,7 @@ pub(crate) async fn compare(
     let common_height = common_height(clients, least).await?;
     let heights = sample(common_height);
     let mut verified = Agreement::new(trust);
-    for height in &heights {
-        verified.compare(Height(*height), clients, members).await?;
-    }
+    verified.compare(&heights, clients, members).await?;
     Ok(Compared {
         validators: members.len(),
         common_height,
@@ -254,19 +253,26 @@ impl<'a> Agreement<'a> {
         }
     }
 
-    /// Asks all validators for the certificate of a height and judges their answers.
+    /// Asks all validators for the certificates of some heights and judges their answers.
     async fn compare(
         &mut self,
-        height: Height,
+        heights: &BTreeSet<u64>,
         clients: &[Client],
         members: &[Member],
     ) -> Result<(), Failure> {
-        let mut answers = Vec::new();
-        for (client, member) in clients.iter().zip(members) {
-            let certificate = client.certificate(Some(height)).await?;
-            answers.push((member.name.as_str(), certificate));
+        let asked = heights.iter().map(async |height| {
+            let mut answers = Vec::new();
+            for (client, member) in clients.iter().zip(members) {
+                let certificate = client.certificate(Some(Height(*height))).await?;
+                answers.push((member.name.as_str(), certificate));
+            }
+            Ok::<_, Failure>((Height(*height), answers))
+        });
+        let mut answered = stream::iter(asked).buffered(AT_ONCE);
+        while let Some((height, answers)) = answered.try_next().await? {
+            self.judge(height, answers)?;
         }
-        self.judge(height, answers)
+        Ok(())
     }
 
     /// Compares the headers of certificates of one height and verifies the signatures.
