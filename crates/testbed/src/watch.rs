@@ -96,9 +96,11 @@ impl Progress {
     /// Shows where the validators are.
     pub(crate) async fn show(&mut self, elapsed: Duration) {
         let scrapes = scrape_all(&self.scraper, &self.members).await;
+        let before = self.last.as_ref().map_or(0.0, |last| last.transactions);
         let seen = Seen {
             at: Instant::now(),
-            transactions: most(&scrapes, TRANSACTIONS),
+            // Validators that start, or begin a term, tell no total until their first commit.
+            transactions: most(&scrapes, TRANSACTIONS).max(before),
             latency: scrapes.iter().fold(Histogram::default(), |merged, scrape| {
                 merged.merged(&scrape.histogram(CERTIFICATE_LATENCY))
             }),
