@@ -88,7 +88,10 @@ fn check<T: PartialEq + std::fmt::Debug>(
     Ok(())
 }
 
-fn inputs() -> impl Strategy<Value = (u64, Vec<Mutation>, Vec<u8>)> {
+/// The seed of a value, changes to its encoding, and noise.
+type Inputs = (u64, Vec<Mutation>, Vec<u8>);
+
+fn inputs() -> impl Strategy<Value = Inputs> {
     (
         any::<u64>(),
         prop::collection::vec(Mutation::strategy(), 1..12),
@@ -102,16 +105,20 @@ fn check_type<T: PartialEq + std::fmt::Debug>(
     encode: fn(&T) -> Vec<u8>,
     decode: fn(&[u8]) -> Result<T, CodecError>,
 ) {
+    try_inputs(name, &|(seed, mutations, noise)| {
+        let value = generate(&mut Source::new("canonical", seed));
+        check(&value, &mutations, &noise, encode, decode)
+    });
+}
+
+/// Not generic: the runner would be compiled again for each of some ninety types.
+fn try_inputs(name: &str, test: &dyn Fn(Inputs) -> Result<(), TestCaseError>) {
     let mut runner = TestRunner::new(ProptestConfig {
         cases: 160,
         failure_persistence: None,
         ..ProptestConfig::default()
     });
-    let outcome = runner.run(&inputs(), |(seed, mutations, noise)| {
-        let value = generate(&mut Source::new("canonical", seed));
-        check(&value, &mutations, &noise, encode, decode)
-    });
-    if let Err(error) = outcome {
+    if let Err(error) = runner.run(&inputs(), test) {
         panic!("{name}: {error}");
     }
 }
