@@ -54,12 +54,13 @@ fn name(committee: &Committee) -> TcpListener {
     std::fs::write(committee.path("hosts"), HOSTS).unwrap();
     let port = committee.listen(NAMED).peer.port();
     for index in ALL {
-        committee.configure(index, |config| {
-            config.peers[NAMED].address = format!("{NAME}:{port}");
-            if index == NAMED {
-                config.listen.peer.set_ip(IpAddr::from([127, 0, 0, 2]));
-            }
-        });
+        let path = committee.config(index);
+        let mut config = Config::read(&path).unwrap();
+        config.peers[NAMED].address = format!("{NAME}:{port}");
+        if index == NAMED {
+            config.listen.peer.set_ip(IpAddr::from([127, 0, 0, 2]));
+        }
+        std::fs::write(path, config.to_toml()).unwrap();
     }
     TcpListener::bind(("127.0.0.1", port)).unwrap()
 }
@@ -129,10 +130,6 @@ async fn nothing_acknowledged_is_lost_on_a_bad_day() {
     open_files::raise();
     let mut committee = Committee::lay_out();
     let _silent = name(&committee);
-    for index in ALL {
-        // The day is as long at any pace.
-        committee.configure(index, |config| config.pacing.busy_interval_ms = 80);
-    }
     let small = committee.path(&format!("validator-{FULL}/data"));
     std::fs::create_dir_all(&small).unwrap();
     for index in ALL {

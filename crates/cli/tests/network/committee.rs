@@ -78,13 +78,6 @@ impl Committee {
         self.path(&format!("validator-{index}/validator.toml"))
     }
 
-    /// Changes the configuration of a validator that is not running.
-    pub(crate) fn configure(&self, index: usize, change: impl FnOnce(&mut Config)) {
-        let mut config = Config::read(&self.config(index)).unwrap();
-        change(&mut config);
-        std::fs::write(self.config(index), config.to_toml()).unwrap();
-    }
-
     pub(crate) fn listen(&self, index: usize) -> Listen {
         Config::read(&self.config(index)).unwrap().listen
     }
