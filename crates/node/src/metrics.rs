@@ -10,7 +10,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use quorate_types::{Committee, RejectCode, ValidatorIndex};
+use quorate_types::{Committee, Header, RejectCode, ValidatorIndex};
 use quorate_validator::PoolLimits;
 
 use latency::LatencyHistogram;
@@ -230,6 +230,12 @@ impl Metrics {
         debug_assert!(PEER_REFUSALS.contains(&reason), "{reason} must start at 0");
         let label = ReasonLabel { reason };
         self.peer_refused.get_or_create(&label).inc();
+    }
+
+    /// Shows how far the ledger has come.
+    pub(crate) fn show_executed(&self, head: &Header) {
+        self.height.set(gauge(head.height.0));
+        show(&self.transactions_committed, head.transactions_total);
     }
 
     /// Shows the version that a peer tells, which may be any text, in place of the one that it told before.

@@ -76,7 +76,7 @@ pub use rival::RivalError;
 pub(crate) use term::present;
 
 use crate::api::Head;
-use crate::metrics::Metrics;
+use crate::metrics::{Metrics, gauge};
 use crate::net::PeerTls;
 use crate::tasks;
 use crate::{open_files, started};
@@ -339,6 +339,7 @@ impl Node {
             restored.lowest,
             floor.receipts,
         );
+        metrics.certified_height.set(gauge(restored.certified.0));
         let randomness = Randomness::open(&genesis, &opened.tables)?;
         let (answers_in, answers) = mpsc::unbounded_channel();
         let (network_in, network) = inbox::queue(committee.size());
@@ -406,6 +407,7 @@ impl Node {
         let convictions = evidence.convictions().clone();
         shared.convictions.send_replace(convictions);
         let mut recovered = recovery::run(&config, ledger, restored, &opened.wal, &shared, lost)?;
+        shared.metrics.show_executed(recovered.ledger.head());
         let (stop_core, core_stopped) = oneshot::channel();
         let stop = CancellationToken::new();
         let stop_requested = Arc::new(tokio::sync::Notify::new());

@@ -99,7 +99,7 @@ impl Progress {
         let before = self.last.as_ref().map_or(0.0, |last| last.transactions);
         let seen = Seen {
             at: Instant::now(),
-            // Validators that start, or begin a term, tell no total until their first commit.
+            // Between two terms nobody may answer.
             transactions: most(&scrapes, TRANSACTIONS).max(before),
             latency: scrapes.iter().fold(Histogram::default(), |merged, scrape| {
                 merged.merged(&scrape.histogram(CERTIFICATE_LATENCY))

@@ -21,7 +21,7 @@ use super::evidence::EvidenceFile;
 use super::shared::Shared;
 use crate::conviction::Conviction;
 use crate::journey::{self, Step};
-use crate::metrics::{gauge, show};
+use crate::metrics::gauge;
 
 /// Work for the ledger, in the order in which the core decided it.
 pub(crate) enum ExecutionItem {
@@ -165,9 +165,7 @@ fn execute(ledger: &mut Ledger, commit: &Commit, shared: &Shared) -> Result<(), 
     shared.consider_next(commit);
     shared.observe_commit(height, arrivals);
     journey::height(Step::Executed, height, commit.leader.round);
-    shared.metrics.height.set(gauge(height.0));
-    let committed = &shared.metrics.transactions_committed;
-    show(committed, header.transactions_total);
+    shared.metrics.show_executed(&header);
     shared.publish_head(|head| head.executed = height);
     shared.answer(Input::Executed(header));
     Ok(())

@@ -348,6 +348,17 @@ impl Seat {
         answer.unwrap().into_inner()
     }
 
+    /// The sum of a metric's values.
+    pub(crate) async fn metric(&self, name: &str) -> f64 {
+        let address = (Ipv4Addr::LOCALHOST, self.node.addresses().metrics.port());
+        let (_, _, text) = ask(address.into(), "GET", "/metrics").await;
+        let text = String::from_utf8(text).unwrap();
+        let values = text.lines().filter(|line| line.starts_with(name));
+        values
+            .map(|line| line.rsplit_once(' ').unwrap().1.parse::<f64>().unwrap())
+            .sum()
+    }
+
     pub(crate) async fn certified(&self) -> u64 {
         self.status().await.certified_height()
     }

@@ -1,7 +1,6 @@
 //! A member that floods one validator over its own peer protocol, and clients that flood it: what is kept is bounded, and what is
 //! refused is refused with its reason.
 
-use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -17,8 +16,7 @@ use quorate_types::{
     BlockId, BlockRef, Certificate, Hash32, Height, Round, Signature, ValidatorIndex,
 };
 use quorate_validator::{BlsCryptography, Cryptography, Proposal};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tonic::Code;
 
@@ -145,20 +143,6 @@ async fn flood(committee: &Committee, blocks: Vec<(Round, Bytes)>) {
     });
 }
 
-/// The sum of a metric's values.
-async fn metric(seat: &Seat, name: &str) -> f64 {
-    let address: SocketAddr = (Ipv4Addr::LOCALHOST, seat.node.addresses().metrics.port()).into();
-    let mut stream = TcpStream::connect(address).await.unwrap();
-    let request = b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    stream.write_all(request).await.unwrap();
-    let mut text = String::new();
-    stream.read_to_string(&mut text).await.unwrap();
-    let values = text.lines().filter(|line| line.starts_with(name));
-    values
-        .map(|line| line.rsplit_once(' ').unwrap().1.parse::<f64>().unwrap())
-        .sum()
-}
-
 async fn last_error(seat: &Seat) -> String {
     let peers = seat.status().await.peers;
     let liar = peers
@@ -177,7 +161,9 @@ async fn large_blocks_without_parents_wait_in_bounded_room_and_far_rounds_wait_a
     flood(&committee, invented(&committee, rounds, &payload)).await;
     let seat = committee.start(0).await;
     until("room runs short", || async {
-        metric(&seat, "quorate_blocks_refused{reason=\"waiting_full\"}").await > 0.0
+        seat.metric("quorate_blocks_refused{reason=\"waiting_full\"}")
+            .await
+            > 0.0
     })
     .await;
     until("the stream is read as far as it may be", || async {
@@ -185,7 +171,7 @@ async fn large_blocks_without_parents_wait_in_bounded_room_and_far_rounds_wait_a
     })
     .await;
     let part = f64::from(256 << 20) / 4.0;
-    let waiting = metric(&seat, "quorate_waiting_bytes").await;
+    let waiting = seat.metric("quorate_waiting_bytes").await;
     assert!(
         waiting <= part,
         "{waiting} bytes wait, an author's part is {part}"
@@ -194,7 +180,9 @@ async fn large_blocks_without_parents_wait_in_bounded_room_and_far_rounds_wait_a
         waiting > part - f64::from(BLOCK_BYTES_MAX) * 2.0,
         "{waiting}"
     );
-    let too_far = metric(&seat, "quorate_blocks_refused{reason=\"too_far_ahead\"}").await;
+    let too_far = seat
+        .metric("quorate_blocks_refused{reason=\"too_far_ahead\"}")
+        .await;
     assert_eq!(too_far, 0.0, "it was not taken from the stream");
     seat.node.shutdown().await.unwrap();
 }
@@ -210,7 +198,7 @@ async fn a_stream_of_twins_is_cut_with_its_reason() {
         last_error(&seat).await == "the peer broke a rule: twins: 5"
     })
     .await;
-    assert!(metric(&seat, "quorate_peer_refused").await >= 1.0);
+    assert!(seat.metric("quorate_peer_refused").await >= 1.0);
     seat.node.shutdown().await.unwrap();
 }
 
@@ -235,6 +223,6 @@ async fn clients_that_flood_a_full_pool_are_refused_and_counted() {
     }
     assert_eq!(accepted, ROOM);
     assert_eq!(seat.status().await.pool_transactions(), ROOM);
-    assert_eq!(metric(&seat, "quorate_submissions_refused").await, 200.0);
+    assert_eq!(seat.metric("quorate_submissions_refused").await, 200.0);
     seat.node.shutdown().await.unwrap();
 }

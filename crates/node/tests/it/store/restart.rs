@@ -39,6 +39,13 @@ async fn a_restarted_committee_has_the_same_chain_and_goes_on() {
     assert_eq!(headers.last().unwrap().header.transactions_total, 20);
     stop_all(members).await;
 
+    // Alone it gets no further than its log.
+    let alone = committee.start(0).await;
+    assert!(alone.metric("quorate_height ").await >= certified as f64);
+    let total = alone.metric("quorate_transactions_committed_total ").await;
+    assert_eq!(total, 20.0);
+    stop_all(vec![alone]).await;
+
     let members = committee.start_all().await;
     for member in &members {
         until("what was certified is certified again", || async {

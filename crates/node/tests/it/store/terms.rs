@@ -241,6 +241,24 @@ async fn a_member_leaves_and_another_joins_while_the_chain_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn metrics_tell_where_the_chain_stands_before_the_first_commit_of_a_term() {
+    let change = Change::new(140, Execution::Ledger);
+    change.end_without_certificate(&[]).await;
+    // Alone it commits nothing.
+    let seat = change.start(0).await.unwrap();
+    let (height, transactions) = (seat.certified().await, seat.transactions().await);
+    assert!(height > 0 && transactions > 0);
+    for (name, value) in [
+        ("quorate_height ", height),
+        ("quorate_certified_height ", height),
+        ("quorate_transactions_committed_total ", transactions),
+    ] {
+        assert_eq!(seat.metric(name).await, value as f64, "{name}");
+    }
+    stop_all(vec![seat]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_misses_the_end_of_a_term_finds_its_way_to_the_next() {
     let change = Change::new(50, Execution::Ledger);
     let mut seats = change.start_all().await;
