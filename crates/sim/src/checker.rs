@@ -20,7 +20,7 @@ pub(crate) struct Checker {
     honest: Vec<bool>,
     commits: SortedMap<Height, (BlockRef, u64, Vec<BlockId>)>,
     headers: SortedMap<Height, HeaderHash>,
-    certificates: SortedMap<Height, Signature>,
+    certificates: SortedMap<Height, Certificate>,
     /// The highest height certified in each validator's present boot.
     certified: Vec<Height>,
     own_blocks: SortedMap<(ValidatorIndex, Round), BlockId>,
@@ -226,21 +226,16 @@ impl Checker {
                 before,
             });
         }
+        // The committee's signature is unique, so one that was verified vouches for all.
+        if self.certificates.get(&height) == Some(certificate) {
+            return;
+        }
         self.header(at, height, certificate.header.hash());
-        match self.certificates.get(&height) {
-            // The committee's signature is unique, so one that was verified vouches for all.
-            Some(known) if *known == certificate.signature => {}
-            Some(_) => self.report(Violation::Certificate {
-                validator: at,
-                height,
-            }),
-            None if setup.verifies(certificate) => {
-                self.certificates.insert(height, certificate.signature);
-            }
-            None => self.report(Violation::Certificate {
-                validator: at,
-                height,
-            }),
+        if self.certificates.contains_key(&height) || !setup.verifies(certificate) {
+            let validator = at;
+            self.report(Violation::Certificate { validator, height });
+        } else {
+            self.certificates.insert(height, certificate.clone());
         }
     }
 

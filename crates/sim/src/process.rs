@@ -552,7 +552,7 @@ impl Process {
                     self.offers.executed(commit, &execution);
                 }
                 let header = execution.header;
-                let hash = header.hash();
+                let hash = self.ledger.head_hash();
                 hub.trace
                     .note(hub.now, Kind::Header, self.me, height.0, &hash.0);
                 hub.checker.header(self.me, height, hash);

@@ -140,14 +140,14 @@ impl Finality {
             .is_some_and(|slot| slot.header.is_some() && slot.signature.is_none())
     }
 
-    /// The own header of a height that was just executed.
-    pub(crate) fn executed(&mut self, header: Header, out: &mut Vec<Effect>) {
+    /// The own header of a height that was just executed, and its hash.
+    pub(crate) fn executed(&mut self, header: Header, hash: HeaderHash, out: &mut Vec<Effect>) {
         self.executed = self.executed.max(header.height);
         if header.height <= self.certified {
             return;
         }
         let slot = self.changed_slot(header.height);
-        slot.header = Some((header.hash(), header));
+        slot.header = Some((hash, header));
         self.next_batch(out);
     }
 
@@ -202,8 +202,12 @@ impl Finality {
         {
             return;
         }
-        let offer = (certificate.header.hash(), certificate.signature);
         let slot = self.changed_slot(height);
+        let hash = match &slot.header {
+            Some((hash, own)) if *own == certificate.header => *hash,
+            _ => certificate.header.hash(),
+        };
+        let offer = (hash, certificate.signature);
         slot.offered.entry(from).or_insert(offer);
         self.next_batch(out);
     }

@@ -92,8 +92,9 @@ impl Validator {
         let mut unsigned = Vec::new();
         let mut none = Vec::new();
         for header in resume.uncertified {
-            unsigned.push((header.height, header.hash()));
-            finality.executed(header, &mut none);
+            let hash = header.hash();
+            unsigned.push((header.height, hash));
+            finality.executed(header, hash, &mut none);
         }
         debug_assert!(none.is_empty(), "nothing certifies before there are shares");
         let mut guard = Guard::new(committee.quorum(), resume.lost);
@@ -555,7 +556,7 @@ impl Validator {
             return;
         }
         let certified = self.finality.status().certified;
-        self.finality.executed(header, out);
+        self.finality.executed(header, own, out);
         if height <= certified || is_void {
             return;
         }

@@ -67,7 +67,7 @@ fn q_shares_over_the_own_header_certify_and_q_minus_one_do_not() {
     let mut finality = Finality::new(4, 3, Height(0));
     let mut out = Vec::new();
     let hash = header(1).hash();
-    finality.executed(header(1), &mut out);
+    finality.executed(header(1), header(1).hash(), &mut out);
     for author in 0..2 {
         finality.share(ValidatorIndex(author), share(1, hash, author), &mut out);
         finality.share(ValidatorIndex(author), share(1, hash, author), &mut out);
@@ -88,7 +88,7 @@ fn the_last_share_is_waited_for_as_long_as_a_batch_took() {
     let mut finality = Finality::new(4, 3, Height(0));
     let mut none = Vec::new();
     for height in 1..=3 {
-        finality.executed(header(height), &mut none);
+        finality.executed(header(height), header(height).hash(), &mut none);
     }
     let batch = hear(&mut finality, 1, 0..3);
     assert_eq!(batch.len(), 1, "nobody knows yet how long it takes");
@@ -113,7 +113,7 @@ fn what_has_a_quorum_joins_another_verification_without_waiting() {
     let mut finality = Finality::new(4, 3, Height(0));
     let mut out = Vec::new();
     for height in 1..=3 {
-        finality.executed(header(height), &mut out);
+        finality.executed(header(height), header(height).hash(), &mut out);
     }
     let first = hear(&mut finality, 1, 0..3);
     finality.tick(Timestamp(5_000), &mut out);
@@ -136,7 +136,7 @@ fn a_share_of_a_liar_joins_nothing() {
     let mut out = Vec::new();
     let liar = ValidatorIndex(2);
     for height in 1..=3 {
-        finality.executed(header(height), &mut out);
+        finality.executed(header(height), header(height).hash(), &mut out);
     }
     for height in 1..=2 {
         let batch = hear(&mut finality, height, 0..3);
@@ -156,7 +156,7 @@ fn certificates_come_out_in_order_and_one_batch_runs_at_a_time() {
     let mut finality = Finality::new(4, 3, Height(0));
     let mut out = Vec::new();
     for height in 1..=3 {
-        finality.executed(header(height), &mut out);
+        finality.executed(header(height), header(height).hash(), &mut out);
     }
     for height in [2, 3, 1] {
         for author in 0..3 {
@@ -197,7 +197,7 @@ fn a_bad_share_is_blamed_and_waits_for_a_good_one() {
     let mut finality = Finality::new(4, 3, Height(0));
     let mut out = Vec::new();
     let hash = header(1).hash();
-    finality.executed(header(1), &mut out);
+    finality.executed(header(1), header(1).hash(), &mut out);
     for author in 0..3 {
         finality.share(ValidatorIndex(author), share(1, hash, author), &mut out);
     }
@@ -241,7 +241,7 @@ fn a_certificate_for_another_header_is_reported_only_if_it_verifies() {
             jobs(&mut out).is_empty(),
             "nothing to compare with before execution"
         );
-        finality.executed(header(1), &mut out);
+        finality.executed(header(1), header(1).hash(), &mut out);
         let batch = jobs(&mut out);
         let signature = Signature([9; 48]);
         let verdict = CandidateVerdict::on_offer(&batch[0], ValidatorIndex(2), signature, verifies);
@@ -280,7 +280,7 @@ fn own_shares_are_kept_however_far_finality_is_behind() {
     let mut out = Vec::new();
     let far = FINALITY_WINDOW + 2;
     for height in 1..=far {
-        finality.executed(header(height), &mut out);
+        finality.executed(header(height), header(height).hash(), &mut out);
         let own = share(height, header(height).hash(), 0);
         finality.own_share(ValidatorIndex(0), own, &mut out);
     }
@@ -310,7 +310,7 @@ fn a_bad_certificate_convicts_its_sender_alone() {
         };
         finality.certificate(ValidatorIndex(from), &offer, &mut out);
     }
-    finality.executed(header(1), &mut out);
+    finality.executed(header(1), header(1).hash(), &mut out);
     let batch = jobs(&mut out);
     let bad = CandidateVerdict::on_offer(&batch[0], ValidatorIndex(1), Signature([1; 48]), false);
     finality.verdicts(vec![bad], &mut out);
@@ -341,7 +341,7 @@ fn a_bad_certificate_convicts_its_sender_alone() {
 fn bad_shares_do_not_condemn_a_certificate_that_waits() {
     let mut finality = Finality::new(4, 3, Height(0));
     let mut out = Vec::new();
-    finality.executed(header(1), &mut out);
+    finality.executed(header(1), header(1).hash(), &mut out);
     for author in 0..3 {
         finality.share(
             ValidatorIndex(author),
