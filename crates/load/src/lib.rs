@@ -28,7 +28,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 pub use opaque::Opaque;
 pub use source::Source;
-pub use transfers::{Payer, Transfers};
+pub use transfers::{Domain, Payer, Transfers};
 
 /// How often a connection sends what fell due. Each call costs as much as dozens of opaque transactions, so that more of
 /// them would measure calls.

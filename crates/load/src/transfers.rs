@@ -13,7 +13,7 @@ use quorate_rpc::ErrorReason;
 use quorate_rpc::submit::v1::SubmitResult;
 use quorate_rpc::submit::v1::submit_result::Result as Verdict;
 use quorate_types::{
-    AccountId, AssetId, Body, ChainId, Encode, Hash32, Round, ShardId, Transaction,
+    AccountId, AssetId, Body, ChainId, Encode, Genesis, Hash32, Round, ShardId, Transaction,
 };
 
 /// Most transfers of one lane in one call.
@@ -24,11 +24,23 @@ pub(crate) type Ticket = Vec<(Payer, usize)>;
 
 /// Where transfers are valid.
 #[derive(Clone, Copy, Debug)]
-struct Domain {
+pub struct Domain {
     chain: ChainId,
     shard: ShardId,
     asset: AssetId,
     fee: u128,
+}
+
+impl Domain {
+    /// Hashes the genesis, with all its accounts: once is enough for all payers.
+    pub fn of(genesis: &Genesis) -> Self {
+        Self {
+            chain: genesis.chain_id(),
+            shard: genesis.shard,
+            asset: genesis.fee_asset,
+            fee: genesis.transfer_fee,
+        }
+    }
 }
 
 /// One lane of a paying account.
@@ -47,18 +59,7 @@ pub struct Payer {
 
 impl Payer {
     /// A lane of the owner's first account, which pays one unit to `to` again and again.
-    pub fn new(
-        genesis: &quorate_types::Genesis,
-        owner: Arc<IdentitySecret>,
-        to: AccountId,
-        lane: u16,
-    ) -> Self {
-        let domain = Domain {
-            chain: genesis.chain_id(),
-            shard: genesis.shard,
-            asset: genesis.fee_asset,
-            fee: genesis.transfer_fee,
-        };
+    pub fn new(domain: Domain, owner: Arc<IdentitySecret>, to: AccountId, lane: u16) -> Self {
         Self {
             from: AccountId::derive(&owner.public(), 0),
             domain,
@@ -238,7 +239,7 @@ mod tests {
             network: None,
         };
         let owner = Arc::new(IdentitySecret::from_bytes(&[1; 32]));
-        Payer::new(&genesis, owner, AccountId([2; 32]), lane)
+        Payer::new(Domain::of(&genesis), owner, AccountId([2; 32]), lane)
     }
 
     fn accepted() -> SubmitResult {

@@ -14,7 +14,7 @@ use quorate_files::config::{Config, Listen, Log, PacingConfig, Peer, Pruning, Sh
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_files::{Audience, Existing, write_file};
-use quorate_load::{Payer, Transfers};
+use quorate_load::{Domain, Payer, Transfers};
 use quorate_node::random;
 use quorate_node::time::unix_millis;
 use quorate_settlement::synthetic;
@@ -248,10 +248,11 @@ impl Network {
     pub(crate) fn transfers(&self, connections: u16) -> Vec<(String, Transfers)> {
         let endpoints = self.endpoints(connections);
         let count = self.accounts.len();
+        let domain = Domain::of(&self.genesis);
         let mut payers: Vec<Vec<Payer>> = endpoints.iter().map(|_| Vec::new()).collect();
         for (index, owner) in self.accounts.iter().enumerate() {
             let to = self.account((index + 1) % count);
-            let payer = Payer::new(&self.genesis, Arc::clone(owner), to, 0);
+            let payer = Payer::new(domain, Arc::clone(owner), to, 0);
             payers[index % endpoints.len()].push(payer);
         }
         endpoints
@@ -268,11 +269,12 @@ impl Network {
     /// The same in another lane.
     pub(crate) fn sends_in(&self, lane: u16, other: &Self) -> Vec<(String, Transfers)> {
         let endpoints = self.endpoints(1);
+        let domain = Domain::of(&self.genesis);
         let mut payers: Vec<Vec<Payer>> = endpoints.iter().map(|_| Vec::new()).collect();
         let accounts = self.accounts.iter().enumerate();
         for (index, owner) in accounts.take(other.accounts.len()) {
             let to = other.account(index);
-            let payer = Payer::new(&self.genesis, Arc::clone(owner), to, lane);
+            let payer = Payer::new(domain, Arc::clone(owner), to, lane);
             let payer = payer.abroad(other.genesis.shard);
             payers[index % endpoints.len()].push(payer);
         }
