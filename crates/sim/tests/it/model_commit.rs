@@ -204,17 +204,15 @@ fn where_every_slot_leads_all_agree() {
     assert_eq!(sound(Leading::All, 4), [247, 9_128, 9_128]);
 }
 
-/// All states with what engines made of them.
-fn outcomes(limits: Limits) -> BTreeMap<Key, Outcome> {
-    let world = World::new(limits, |_| {});
+/// All states of a world, whatever engines make of them.
+fn states(world: &World) -> BTreeMap<Key, State> {
     let mut found = BTreeMap::new();
     let mut open = world.init_states();
     while let Some(state) = open.pop() {
-        if found.contains_key(&state.key) {
-            continue;
+        if !found.contains_key(&state.key) {
+            open.extend(world.next_states(&state));
+            found.insert(state.key.clone(), state);
         }
-        found.insert(state.key.clone(), world.outcome(&state));
-        open.extend(world.next_states(&state));
     }
     found
 }
@@ -230,16 +228,15 @@ fn whichever_block_stands_for_its_label_the_same_follows() {
         (Leading::All, 0, 0),
     ] {
         let first = limits(leading, 4, leader, liar);
-        let found = outcomes(first);
+        // Their outcomes are those of `sound`.
+        let found = states(&World::new(first, |_| {}));
         assert!(found.len() > 100, "{}", found.len());
         for stand_in in all {
-            let other = outcomes(Limits { stand_in, ..first });
+            let world = World::new(Limits { stand_in, ..first }, |_| {});
+            let other = states(&world);
             assert!(found.keys().eq(other.keys()), "{stand_in:?}");
-            assert!(
-                other
-                    .values()
-                    .all(|outcome| !outcome.disagree && !outcome.stuck)
-            );
+            let mut outcomes = other.values().map(|state| world.outcome(state));
+            assert!(outcomes.all(|outcome| !outcome.disagree && !outcome.stuck));
         }
     }
 }
