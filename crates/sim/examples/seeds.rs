@@ -1,4 +1,4 @@
-//! Runs seeds without building the node: `cargo run --release -p quorate-sim --example seeds -- 4 0 100`.
+//! Runs seeds without building the node: `cargo run -p quorate-sim --example seeds -- 4 0 100`.
 //!
 //! Arguments: validators, first seed, seed after the last; then, if wanted, `ceremony` for key ceremonies instead of the swarm, or
 //! `shards` for networks of as many shards as the first number says; `twice` to run every seed twice and compare, `timeline` to print
