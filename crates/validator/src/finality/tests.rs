@@ -257,6 +257,23 @@ fn a_certificate_for_another_header_is_reported_only_if_it_verifies() {
 }
 
 #[test]
+fn a_certificate_that_comes_after_the_own_header_is_checked_for_what_it_names() {
+    let mut other = header(1);
+    other.timestamp_ms = 5;
+    for offered in [header(1), other] {
+        let mut finality = Finality::new(4, 3, Height(0));
+        let mut out = Vec::new();
+        finality.executed(header(1), header(1).hash(), &mut out);
+        let offer = Certificate {
+            header: offered,
+            signature: Signature([9; 48]),
+        };
+        finality.certificate(ValidatorIndex(2), &offer, &mut out);
+        assert_eq!(jobs(&mut out)[0].header_hash, offer.header.hash());
+    }
+}
+
+#[test]
 fn what_lies_outside_the_window_is_not_kept() {
     let mut finality = Finality::new(4, 3, Height(10));
     let mut out = Vec::new();
