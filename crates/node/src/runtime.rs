@@ -194,7 +194,7 @@ impl Node {
         }
     }
 
-    /// As [`Node::start`], with the log on a simulated disk, which fills up and fails on demand, and the tables
+    /// As [`Node::start_how`], with the log on a simulated disk, which fills up and fails on demand, and the tables
     /// on another such disk, or in the data directory.
     ///
     /// # Errors
@@ -204,8 +204,8 @@ impl Node {
         secrets: Secrets,
         log: MemoryDisk,
         tables: Option<MemoryDisk>,
+        how: StartOptions,
     ) -> Result<Self, NodeError> {
-        let how = StartOptions::default();
         let disks = Disks {
             log: AnyDisk::Memory(log),
             tables: tables.map(AnyDisk::Memory),

@@ -254,7 +254,8 @@ impl Committee {
         index: u16,
         log_disk: MemoryDisk,
     ) -> Seat {
-        let node = Node::start_on(config, self.secrets(index), log_disk, None);
+        let how = StartOptions::default();
+        let node = Node::start_on(config, self.secrets(index), log_disk, None, how);
         Seat::new(node.await.unwrap())
     }
 
@@ -263,7 +264,8 @@ impl Committee {
         index: u16,
         log_disk: MemoryDisk,
     ) -> Result<Seat, NodeError> {
-        let node = Node::start_on(self.config(index), self.secrets(index), log_disk, None);
+        let (config, how) = (self.config(index), StartOptions::default());
+        let node = Node::start_on(config, self.secrets(index), log_disk, None, how);
         node.await.map(Seat::new)
     }
 
@@ -273,7 +275,8 @@ impl Committee {
         log: MemoryDisk,
         tables: MemoryDisk,
     ) -> Result<Seat, NodeError> {
-        let node = Node::start_on(self.config(index), self.secrets(index), log, Some(tables));
+        let (config, how) = (self.config(index), StartOptions::default());
+        let node = Node::start_on(config, self.secrets(index), log, Some(tables), how);
         node.await.map(Seat::new)
     }
 

@@ -46,7 +46,7 @@ fn durable_round(disk: &MemoryDisk) -> u64 {
     highest
 }
 
-fn bytes(disk: &MemoryDisk) -> u64 {
+pub(super) fn bytes(disk: &MemoryDisk) -> u64 {
     disk.content(SEGMENT).unwrap().len() as u64
 }
 

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use quorate_node::net::free_address;
 use quorate_node::{Node, NodeError, RivalError, StartOptions};
+use quorate_store::disk::MemoryDisk;
 use quorate_types::Round;
 
 use super::committee::{Committee, SIZE, Seat, copy_directory, stop_all, until, until_settled};
+use super::disk::bytes;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -166,4 +168,38 @@ async fn whoever_learns_that_two_signed_ends_until_the_operator_has_looked() {
     let left = pair.start(second, again(None)).await.unwrap();
     left.node.shutdown().await.unwrap();
     stop_all(pair.others).await;
+}
+
+/// Until the log says that blocks may have left which it lacks, nothing but the mark does.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_mark_of_a_rival_stays_until_the_log_has_taken_its_place() {
+    let committee = Committee::new(83);
+    let log = MemoryDisk::new();
+    let start = |only_one| {
+        let how = StartOptions {
+            only_one,
+            ..StartOptions::default()
+        };
+        let (config, secrets) = (committee.config(0), committee.secrets(0));
+        Box::pin(Node::start_on(config, secrets, log.clone(), None, how))
+    };
+    start(None).await.unwrap().shutdown().await.unwrap();
+    let (round, mark) = (Round(812), committee.data_dir(0).join("another-process"));
+    std::fs::write(&mark, format!("{round}\n")).unwrap();
+
+    log.set_capacity(Some(bytes(&log)));
+    let node = start(Some(round)).await.unwrap();
+    until("the log waits for room", || async { node.disk_full() }).await;
+    node.shutdown().await.unwrap();
+    log.set_capacity(None);
+    let refused = start(None).await.err();
+    assert!(
+        matches!(refused, Some(NodeError::Rival(RivalError::NotGone(told))) if told == round),
+        "{refused:?}"
+    );
+
+    let node = start(Some(round)).await.unwrap();
+    until("the mark goes", || async { !mark.exists() }).await;
+    node.shutdown().await.unwrap();
+    start(None).await.unwrap().shutdown().await.unwrap();
 }
