@@ -194,7 +194,7 @@ impl Node {
         }
     }
 
-    /// As [`Node::start_how`], with the log on a simulated disk, which fills up and fails on demand, and the tables
+    /// As [`Node::start_how`], but tried once, with the log on a simulated disk, which fills up and fails on demand, and the tables
     /// on another such disk, or in the data directory.
     ///
     /// # Errors
