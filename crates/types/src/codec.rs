@@ -4,6 +4,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::fmt;
 
 /// Why bytes are not the canonical encoding of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,9 +34,7 @@ pub enum CodecError {
         limit: u64,
     },
     /// A format version this program does not know.
-    #[error(
-        "{value} has version {found}, and this program knows no later one than {known}: use a newer program"
-    )]
+    #[error("{value} has version {found}, {}", Unknown { found: *found, known: *known })]
     Version {
         /// What was decoded.
         value: &'static str,
@@ -58,6 +57,30 @@ pub enum CodecError {
         /// The field.
         field: &'static str,
     },
+}
+
+/// What to make of a version that is not read.
+struct Unknown {
+    found: u16,
+    known: u16,
+}
+
+impl fmt::Display for Unknown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { found, known } = *self;
+        // Versions are counted from one, and the first two bytes of any text or archive make a large number.
+        if found > known && found <= u8::MAX.into() {
+            write!(
+                f,
+                "and this program knows no later one than {known}: use a newer program"
+            )
+        } else {
+            write!(
+                f,
+                "and this program writes version {known}: it is something else, or damaged"
+            )
+        }
+    }
 }
 
 /// A value with one canonical encoding.

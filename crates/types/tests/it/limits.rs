@@ -130,6 +130,19 @@ fn a_block_of_another_version_is_named_so() {
     );
 }
 
+#[test]
+fn a_newer_program_is_advised_only_where_one_may_help() {
+    let advises = |file: &[u8]| {
+        let error = ProofBundle::from_file(file).unwrap_err();
+        assert!(matches!(error, CodecError::Version { .. }), "{error}");
+        error.to_string().contains("newer program")
+    };
+    assert!(advises(&(ProofBundle::VERSION + 1).to_bytes()));
+    assert!(!advises(b"{\n}"));
+    assert!(!advises(b"\x1f\x8b\x08"));
+    assert!(!advises(&[0; 100]));
+}
+
 /// A list that claims more entries than there are bytes must not make room for them.
 #[test]
 fn a_huge_count_costs_nothing() {
