@@ -57,16 +57,25 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 /// The text in the bytes of a file, without a byte-order mark. Everything that people may have had in an editor goes through here.
 ///
 /// # Errors
-/// [`io::ErrorKind::InvalidData`], which names the encoding or the line that is not UTF-8.
+/// [`io::ErrorKind::InvalidData`], which names the encoding or the line that is not UTF-8, or says that this is no text at all.
 pub fn text(bytes: &[u8]) -> io::Result<&str> {
     let refused = |why: String| io::Error::new(io::ErrorKind::InvalidData, why);
     let marked = matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
     // Without a mark, every other byte of such a file is zero where it is plain.
-    if marked || bytes.iter().take(2).any(|byte| *byte == 0) {
+    let wide = matches!(bytes, [0, first, ..] | [first, 0, ..] if first.is_ascii_whitespace() || !first.is_ascii_control());
+    if marked || wide {
         let why = "it is UTF-16 text, which some editors call \"Unicode\": save it as UTF-8";
         return Err(refused(why.to_owned()));
     }
+    // Saving such a file in another encoding would ruin it.
+    let binary = || refused("it is not text".to_owned());
+    if bytes.iter().take(2).any(|byte| *byte == 0) {
+        return Err(binary());
+    }
     let text = std::str::from_utf8(bytes).map_err(|error| {
+        if bytes.contains(&0) {
+            return binary();
+        }
         let before = &bytes[..error.valid_up_to()];
         let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
         refused(format!("line {line} is not UTF-8 text: save it as UTF-8"))
@@ -179,5 +188,13 @@ mod tests {
         }
         let latin = text(b"name = 1\n# M\xfcnchen").unwrap_err().to_string();
         assert!(latin.contains("line 2 is not UTF-8"), "{latin}");
+    }
+
+    #[test]
+    fn nobody_is_told_to_save_a_binary_file_as_text() {
+        let (proof, gzip) = (b"\x04\0\x01\x07", b"\x1f\x8b\x08\0");
+        for binary in [proof, gzip, &[0; 4]] {
+            assert_eq!(text(binary).unwrap_err().to_string(), "it is not text");
+        }
     }
 }

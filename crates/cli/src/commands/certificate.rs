@@ -2,14 +2,13 @@
 
 use std::path::Path;
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, anyhow, bail};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::trust::Trust;
-use quorate_files::genesis_file;
-use quorate_files::read_text;
-use quorate_types::{Certificate, Decode, Encode, EpochProof, Height, ThresholdKey};
+use quorate_files::{genesis_file, text};
+use quorate_types::{Certificate, Decode, Encode, EpochProof, Height, ProofBundle, ThresholdKey};
 use serde::Serialize;
 
 use crate::args::{CertificateCommand, TrustArgs};
@@ -99,21 +98,24 @@ async fn show(
     Ok(())
 }
 
+fn read(file: &Path) -> anyhow::Result<ShownCertificate> {
+    let name = file.display();
+    let unreadable = || format!("cannot read {name}");
+    let bytes = std::fs::read(file).with_context(unreadable)?;
+    if ProofBundle::from_file(&bytes).is_ok() {
+        bail!("{name} is a proof: `quorate proof verify` checks it");
+    }
+    serde_json::from_str(text(&bytes).with_context(unreadable)?)
+        .with_context(|| format!("{name} is not what `quorate certificate show --json` prints"))
+}
+
 fn verify(
     file: &Path,
     group_key: Option<ThresholdKey>,
     genesis: Option<&Path>,
     json: bool,
 ) -> Result<(), Failure> {
-    let text = read_text(file)
-        .with_context(|| format!("cannot read {}", file.display()))
-        .or_fail(Kind::File)?;
-    let shown: ShownCertificate = serde_json::from_str(&text)
-        .with_context(|| {
-            let file = file.display();
-            format!("{file} is not what `quorate certificate show --json` prints")
-        })
-        .or_fail(Kind::File)?;
+    let shown = read(file).or_fail(Kind::File)?;
     let certificate = shown
         .to_certificate()
         .with_context(|| format!("{}", file.display()))

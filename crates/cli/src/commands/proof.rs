@@ -9,14 +9,15 @@ use quorate_console::bundle::{self, KeyArgs, verify_under, vouched};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::trust::{Trust, unverified};
-use quorate_files::{Audience, Existing, write_file};
+use quorate_files::{Audience, Existing, text, write_file};
 use quorate_light::VerifiedBundle;
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
-use quorate_types::{Claim, Encode, Height, KeySource, ProofBundle};
+use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle};
 
 use self::shown::print;
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
+use crate::shown::ShownCertificate;
 
 pub(crate) async fn run(command: ProofCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
     match command {
@@ -111,7 +112,7 @@ fn verify(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure> {
         .with_context(|| format!("cannot read {}", file.display()))
         .or_fail(Kind::File)?;
     let bundle = ProofBundle::from_file(&bytes)
-        .with_context(|| format!("{} is no file of `quorate proof get`", file.display()))
+        .map_err(|error| no_proof(file, &bytes, error))
         .or_fail(Kind::File)?;
     let (verified, source) = bundle::verify(&bytes, &bundle, key)?;
     let verified = verified
@@ -121,4 +122,20 @@ fn verify(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure> {
         })
         .or_fail(Kind::Unverified)?;
     print(file, bytes.len(), &verified, source, json)
+}
+
+/// Says what a file is instead of a proof.
+fn no_proof(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
+    let name = file.display();
+    if bytes.is_empty() {
+        return anyhow!("{name} is empty: get it again");
+    }
+    if text(bytes).is_ok_and(|text| serde_json::from_str::<ShownCertificate>(text).is_ok()) {
+        return anyhow!("{name} is a certificate: `quorate certificate verify` checks it");
+    }
+    if matches!(error, CodecError::Truncated { .. }) {
+        let length = bytes.len();
+        return anyhow!("{name} is cut off at byte {length}, or damaged: get it again");
+    }
+    anyhow!(error).context(format!("{name} is no file of `quorate proof get`"))
 }

@@ -7,6 +7,7 @@ mod files;
 mod genesis;
 mod manual;
 mod margin;
+mod proof;
 mod settle;
 mod solvency;
 mod top;
