@@ -54,10 +54,7 @@ impl Named {
             // One pairing a block, here where everybody waits; honest members put in what is valid.
             let mut paired = false;
             let mut duties_left = DUTIES_MAX;
-            for (bytes, place) in block.payload().zip(place..) {
-                if !NextCommittee::is_meant(bytes) {
-                    continue;
-                }
+            for (within, bytes) in block.about_committee() {
                 let author = block.author();
                 let result = match named.next {
                     // The first one ended the term that this one is about.
@@ -85,7 +82,7 @@ impl Named {
                         named.obey(bytes, state, (present, start))
                     }
                 };
-                named.outcomes.push((place, result));
+                named.outcomes.push((place + within, result));
             }
             place += usize::try_from(block.transaction_count()).unwrap_or(usize::MAX);
         }

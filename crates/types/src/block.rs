@@ -21,6 +21,7 @@ use crate::limits::{
     BLOCK_BYTES_MAX, COMMITTEE_MAX, PAYLOAD_BYTES_MAX, PAYLOAD_TRANSACTIONS_MAX,
     TRANSACTION_BYTES_MAX,
 };
+use crate::next_committee::NextCommittee;
 
 /// Names one block: its slot and its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -178,6 +179,7 @@ pub struct Block {
     signature: IdentitySignature,
     transactions: u32,
     payload_start: usize,
+    is_about_committee: bool,
 }
 
 impl core::fmt::Debug for Block {
@@ -197,6 +199,11 @@ impl Block {
     /// # Errors
     /// The bytes are no canonical block, or above a limit.
     pub fn decode(bytes: Bytes) -> Result<Self, CodecError> {
+        Self::read(bytes, None)
+    }
+
+    /// `hashed`: the hashes of these bytes, where they are known.
+    fn read(bytes: Bytes, hashed: Option<Hashed>) -> Result<Self, CodecError> {
         let length = bytes.len() as u64;
         if length > u64::from(BLOCK_BYTES_MAX) {
             return Err(CodecError::TooMany {
@@ -221,8 +228,8 @@ impl Block {
         let coin_share = in_head.map_or_else(|| Signature::decode(&mut reader), Ok)?;
         let transactions = u32::decode(&mut reader)?;
         let payload_start = reader.offset();
-        skip_payload(&mut reader, transactions)?;
-        let hashed = Hashed::new(format, &bytes[..reader.offset()]);
+        let is_about_committee = skip_payload(&mut reader, transactions)?;
+        let hashed = hashed.unwrap_or_else(|| Hashed::new(format, &bytes[..reader.offset()]));
         let signature = IdentitySignature::decode(&mut reader)?;
         reader.finish()?;
         let id = block_id(&hashed.digest, &signature);
@@ -238,6 +245,7 @@ impl Block {
             signature,
             transactions,
             payload_start,
+            is_about_committee,
             bytes,
         })
     }
@@ -352,6 +360,13 @@ impl Block {
             left: self.transactions,
         }
     }
+    /// The transactions that are [about the committee](NextCommittee::is_meant), each with its place in the payload. Few blocks
+    /// have one, and the others are not read again.
+    pub fn about_committee(&self) -> impl Iterator<Item = (usize, &[u8])> {
+        let payload = self.is_about_committee.then(|| self.payload()).into_iter();
+        let placed = payload.flatten().enumerate();
+        placed.filter(|(_, bytes)| NextCommittee::is_meant(bytes))
+    }
     /// Bytes of all transactions together, without their length fields.
     #[must_use]
     pub fn payload_bytes(&self) -> usize {
@@ -360,8 +375,8 @@ impl Block {
     }
 }
 
-/// Walks over a payload and checks its bounds.
-fn skip_payload(reader: &mut Reader<'_>, transactions: u32) -> Result<(), CodecError> {
+/// Walks over a payload and checks its bounds. Says whether a transaction is about the committee.
+fn skip_payload(reader: &mut Reader<'_>, transactions: u32) -> Result<bool, CodecError> {
     if transactions > PAYLOAD_TRANSACTIONS_MAX {
         return Err(CodecError::TooMany {
             field: "transactions",
@@ -369,10 +384,10 @@ fn skip_payload(reader: &mut Reader<'_>, transactions: u32) -> Result<(), CodecE
             limit: u64::from(PAYLOAD_TRANSACTIONS_MAX),
         });
     }
-    let mut total = 0u64;
+    let (mut total, mut found) = (0u64, false);
     for _ in 0..transactions {
         let length = reader.count("transaction bytes", TRANSACTION_BYTES_MAX)?;
-        reader.take(length)?;
+        found |= NextCommittee::is_meant(reader.take(length)?);
         total += length as u64;
     }
     if total > u64::from(PAYLOAD_BYTES_MAX) {
@@ -382,7 +397,7 @@ fn skip_payload(reader: &mut Reader<'_>, transactions: u32) -> Result<(), CodecE
             limit: u64::from(PAYLOAD_BYTES_MAX),
         });
     }
-    Ok(())
+    Ok(found)
 }
 
 /// Hashes of what is signed.
@@ -446,7 +461,7 @@ impl<'a> Iterator for PayloadIter<'a> {
 #[derive(Clone, Debug)]
 pub struct BlockBuilder {
     unsigned: Vec<u8>,
-    digest: [u8; 32],
+    hashed: Hashed,
 }
 
 impl BlockBuilder {
@@ -521,14 +536,14 @@ impl BlockBuilder {
             length.encode(&mut unsigned);
             unsigned.extend_from_slice(bytes);
         }
-        let digest = Hashed::new(format, &unsigned).digest;
-        Self { unsigned, digest }
+        let hashed = Hashed::new(format, &unsigned);
+        Self { unsigned, hashed }
     }
 
     /// What the author must sign, under [`DomainTag::BlockSignature`].
     #[must_use]
     pub const fn digest(&self) -> &[u8; 32] {
-        &self.digest
+        &self.hashed.digest
     }
 
     /// Adds the signature.
@@ -538,6 +553,6 @@ impl BlockBuilder {
     pub fn finish(self, signature: &IdentitySignature) -> Result<Block, CodecError> {
         let mut bytes = self.unsigned;
         signature.encode(&mut bytes);
-        Block::decode(bytes.into())
+        Block::read(bytes.into(), Some(self.hashed))
     }
 }

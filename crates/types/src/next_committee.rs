@@ -59,6 +59,7 @@ impl NextCommittee {
 
     /// Whether a transaction in a block is meant to name a committee, or to consent to one.
     #[must_use]
+    #[inline]
     pub fn is_meant(bytes: &[u8]) -> bool {
         bytes.starts_with(&MARK.to_le_bytes())
     }

@@ -134,9 +134,11 @@ impl Shared {
     /// Looks for names of a next committee in a commit that was executed and did not end the term. If the operator has signed for
     /// one of them, the next own block says that this validator consents.
     pub(super) fn consider_next(&self, commit: &Commit) {
-        let payloads = commit.blocks.iter().flat_map(|block| block.payload());
-        let mut names = payloads
-            .filter(|bytes| NextCommittee::is_meant(bytes) && !Duty::is_meant(bytes))
+        let blocks = commit.blocks.iter();
+        let mut names = blocks
+            .flat_map(|block| block.about_committee())
+            .map(|(_, bytes)| bytes)
+            .filter(|bytes| !Duty::is_meant(bytes))
             .peekable();
         if names.peek().is_none() || self.successor().is_some() {
             return;

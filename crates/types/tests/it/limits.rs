@@ -53,6 +53,21 @@ fn block(parents: &[BlockRef], payload: &[Vec<u8>]) -> Result<Block, CodecError>
 }
 
 #[test]
+fn a_block_shows_what_is_about_the_committee_wherever_it_stands() {
+    let others = [vec![], vec![0xff], vec![0, 0xff, 0xff]];
+    assert_eq!(block(&[], &others).unwrap().about_committee().count(), 0);
+    for place in 0..=others.len() {
+        let mut payload = others.to_vec();
+        payload.insert(place, vec![0xff, 0xff]);
+        let built = block(&[], &payload).unwrap();
+        for block in [Block::decode(built.bytes().clone()).unwrap(), built] {
+            let found: Vec<_> = block.about_committee().collect();
+            assert_eq!(found, [(place, &payload[place][..])]);
+        }
+    }
+}
+
+#[test]
 fn a_block_may_be_as_large_as_its_limits_and_no_larger() {
     let most = u32::from(COMMITTEE_MAX);
     let parents: Vec<BlockRef> = many(most);
