@@ -87,8 +87,9 @@ struct Group {
     last: Sequence,
 }
 
-/// Buffers above this are given back to the allocator after a flush.
-const SPARE_BYTES_MAX: usize = 8 << 20;
+/// Buffers above this are given back to the allocator after a flush. They grow by doubling, so it is twice what a group at full
+/// load may take.
+const SPARE_BYTES_MAX: usize = 16 << 20;
 
 /// Reads a whole log and changes nothing: for operators' checks. Every record is handed to `visit`, oldest first; the answer
 /// says what opening the log would cut from its end, and reads single records.
@@ -405,11 +406,10 @@ impl<D: Disk> Wal<D> {
         self.active_len = group.start + as_u64(group.bytes.len());
         self.durable = group.last;
         self.waiting_bytes -= group.bytes.len();
-        if let Some(mut group) = self
-            .waiting
-            .pop_front()
-            .filter(|group| group.bytes.capacity() <= SPARE_BYTES_MAX)
-        {
+        // Where a segment begins there are two groups, and the larger buffer stays.
+        let kept = self.spare.capacity()..=SPARE_BYTES_MAX;
+        let written = self.waiting.pop_front();
+        if let Some(mut group) = written.filter(|group| kept.contains(&group.bytes.capacity())) {
             group.bytes.clear();
             self.spare = group.bytes;
         }
