@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use quorate_types::Timestamp;
 use quorate_types::limits::{PAYLOAD_BYTES_MAX, PAYLOAD_TRANSACTIONS_MAX};
 
@@ -75,6 +75,7 @@ impl Pool {
     ///
     /// # Errors
     /// [`PoolFull`]; nothing was queued.
+    #[inline]
     pub fn push(&mut self, now: Timestamp, transaction: Bytes) -> Result<(), PoolFull> {
         let full = self.queue.len() >= self.limits.transactions_max;
         if full || self.bytes + transaction.len() > self.limits.bytes_max {
@@ -86,6 +87,25 @@ impl Pool {
         self.bytes += transaction.len();
         self.queue.push_back((now, transaction));
         Ok(())
+    }
+
+    /// Queues each that has room, as a copy: what waits does not keep alive the request that it came in. The copies are one
+    /// allocation, since they leave in the order in which they came.
+    #[inline]
+    pub fn push_copies(
+        &mut self,
+        now: Timestamp,
+        transactions: Vec<Bytes>,
+    ) -> Vec<Result<(), PoolFull>> {
+        let (first, bytes_before) = (self.queue.len(), self.bytes);
+        let each = transactions.into_iter();
+        let results = each.map(|bytes| self.push(now, bytes)).collect();
+        let mut copies = BytesMut::with_capacity(self.bytes - bytes_before);
+        for (_, transaction) in self.queue.range_mut(first..) {
+            copies.extend_from_slice(transaction);
+            *transaction = copies.split().freeze();
+        }
+        results
     }
 
     /// Puts transactions back in front: they were proposed in a block that will never be output. They may pass the
@@ -167,6 +187,24 @@ mod tests {
             transactions_max,
             block_bytes_max,
         }
+    }
+
+    #[test]
+    fn copies_keep_alive_neither_their_request_nor_room_for_what_was_refused() {
+        let mut pool = Pool::new(limits(10, 9, 10));
+        pool.push(Timestamp(1), vec![9].into()).unwrap();
+        let request = Bytes::from_iter(0..100);
+        let parts = [0..3, 3..90, 90..92].map(|part| request.slice(part));
+        let results = pool.push_copies(Timestamp(2), parts.into());
+        let taken: Vec<bool> = results.iter().map(Result::is_ok).collect();
+        assert_eq!(taken, [true, false, true]);
+        assert!(request.is_unique());
+
+        let mut transactions = pool.take().transactions;
+        assert_eq!(transactions, [&[9][..], &[0, 1, 2], &[90, 91]]);
+        let last = transactions.pop().unwrap();
+        drop(transactions);
+        assert_eq!(last.try_into_mut().unwrap().capacity(), 2);
     }
 
     #[test]

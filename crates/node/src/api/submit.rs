@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use quorate_rpc::submit::v1::submit_service_server::{SubmitService, SubmitServiceServer};
 use quorate_rpc::submit::v1::{
     BatchSubmitTransactionsRequest, BatchSubmitTransactionsResponse, GetOutcomeRequest,
@@ -167,16 +167,18 @@ impl<V: LedgerView, S: Submitter> SubmitService for SubmitApi<V, S> {
         if submitted.len() != expected {
             return Err(internal(&ResultCount).into());
         }
+        let accepted = submitted.iter().filter(|result| result.is_ok()).count();
+        let mut ids = BytesMut::with_capacity(accepted * size_of::<TransactionId>());
         let mut submitted = submitted.into_iter();
         // Under overload thousands are refused for one reason, which is put into words once.
         let mut refusal: Option<(SubmitError, SubmitResult)> = None;
         let results = checks.into_iter().map(|check| {
             match check.map(|()| submitted.next().expect("one result for each that passed")) {
-                Err(fault) => result_message(Err(fault)),
-                Ok(Ok(accepted)) => result_message(Ok(accepted)),
+                Err(fault) => refusal_message(fault),
+                Ok(Ok(accepted)) => acceptance_message(&accepted, &mut ids),
                 Ok(Err(error)) => {
                     refusal.take_if(|(before, _)| *before != error);
-                    let worded = || (error.clone(), result_message(Err(error.into())));
+                    let worded = || (error.clone(), refusal_message(error.into()));
                     refusal.get_or_insert_with(worded).1.clone()
                 }
             }
@@ -229,17 +231,19 @@ fn check_length(transaction: &Bytes) -> Result<(), Fault> {
     Ok(())
 }
 
-fn result_message(result: Result<Accepted, Fault>) -> SubmitResult {
-    let (result, outlooks) = match result {
-        Ok(Accepted { id, outlooks }) => {
-            let id = Bytes::copy_from_slice(id.as_ref());
-            let outlooks = outlooks.iter().map(outlook_message).collect();
-            (submit_result::Result::AcceptedTransactionId(id), outlooks)
-        }
-        Err(fault) => (submit_result::Result::Failure(fault.into()), Vec::new()),
-    };
+/// `ids` is the room that the ids of one answer share.
+fn acceptance_message(accepted: &Accepted, ids: &mut BytesMut) -> SubmitResult {
+    ids.extend_from_slice(accepted.id.as_ref());
+    let id = ids.split().freeze();
     SubmitResult {
-        result: Some(result),
-        outlooks,
+        result: Some(submit_result::Result::AcceptedTransactionId(id)),
+        outlooks: accepted.outlooks.iter().map(outlook_message).collect(),
+    }
+}
+
+fn refusal_message(fault: Fault) -> SubmitResult {
+    SubmitResult {
+        result: Some(submit_result::Result::Failure(fault.into())),
+        outlooks: Vec::new(),
     }
 }

@@ -279,20 +279,14 @@ impl Shared {
             .lock()
             .expect("no thread panics while it holds the pool");
         let was_empty = pool.is_empty();
-        let results = transactions
-            .into_iter()
-            .map(|bytes| {
-                // A copy, so that what waits does not keep alive the request that it came in.
-                pool.push(now, Bytes::copy_from_slice(&bytes))
-                    .map_err(|_| SubmitError::PoolFull { retry: RETRY_POOL })
-            })
-            .collect();
+        let pushed = pool.push_copies(now, transactions);
         let filled = was_empty && !pool.is_empty();
         drop(pool);
         if filled {
             self.payload_waiting();
         }
-        results
+        let full = |_| SubmitError::PoolFull { retry: RETRY_POOL };
+        pushed.into_iter().map(|it| it.map_err(full)).collect()
     }
 
     pub(super) fn newest_round(&self) -> Round {
