@@ -42,9 +42,10 @@ impl Incoming for Bytes {
 }
 
 macro_rules! messages {
-    ($($message:ty,)*) => {
+    ($($(#[$attribute:meta])* $message:ty,)*) => {
         $(
             impl Outgoing for $message {
+                $(#[$attribute])*
                 fn write(&self, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
                     // Or a long one would be moved each time that the buffer grows.
                     to.reserve(self.encoded_len());
@@ -53,6 +54,7 @@ macro_rules! messages {
             }
 
             impl Incoming for $message {
+                $(#[$attribute])*
                 fn read(bytes: Bytes) -> Result<Self, Status> {
                     Self::decode(bytes).map_err(|error| internal(&error))
                 }
@@ -62,6 +64,13 @@ macro_rules! messages {
 }
 
 include!("generated/messages.rs");
+
+// Batches and their answers cost something for each transaction. With `#[inline]` they are compiled in the crates that send and
+// serve them, which are optimised further than this one (ADR 0058).
+messages! {
+    #[inline]
+    crate::submit::v1::BatchSubmitTransactionsRequest,
+}
 
 #[cold]
 fn internal(error: &dyn std::error::Error) -> Status {

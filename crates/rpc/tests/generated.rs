@@ -53,8 +53,8 @@ fn messages(descriptors: &FileDescriptorSet) -> String {
     let methods = services.flat_map(|service| &service.method);
     let types: BTreeSet<String> = methods
         .flat_map(|method| [method.input_type(), method.output_type()])
-        // It has a codec of its own.
-        .filter(|name| *name != ".quorate.submit.v1.BatchSubmitTransactionsResponse")
+        // These two have codecs of their own.
+        .filter(|name| !name.starts_with(".quorate.submit.v1.BatchSubmitTransactions"))
         .map(|name| format!("    crate::generated{},\n", name.replace('.', "::")))
         .collect();
     let list = String::from_iter(types);

@@ -13,12 +13,14 @@ use crate::submit::v1::BatchSubmitTransactionsResponse as Answer;
 const TAG: u8 = 0x0a;
 
 impl Outgoing for Answer {
+    #[inline]
     fn write(&self, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
         to.put_slice(&encode(self)?);
         Ok(())
     }
 }
 
+#[inline]
 fn encode(Answer { results }: &Answer) -> Result<Vec<u8>, Status> {
     let mut bytes = Vec::new();
     for run in results.chunk_by(PartialEq::eq) {
@@ -35,6 +37,7 @@ fn encode(Answer { results }: &Answer) -> Result<Vec<u8>, Status> {
 }
 
 impl Incoming for Answer {
+    #[inline]
     fn read(mut bytes: Bytes) -> Result<Self, Status> {
         let mut answer = Self::default();
         while let Some(length) = result_length(&bytes) {
@@ -54,6 +57,7 @@ impl Incoming for Answer {
 }
 
 /// How many of the first bytes are one result, if they are.
+#[inline]
 fn result_length(bytes: &[u8]) -> Option<usize> {
     let mut rest = bytes.strip_prefix(&[TAG])?;
     let length = decode_length_delimiter(&mut rest).ok()?;

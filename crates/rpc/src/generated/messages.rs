@@ -100,7 +100,6 @@ messages! {
     crate::generated::quorate::settlement::v1::ListInstrumentsResponse,
     crate::generated::quorate::settlement::v1::SubscribeEventsRequest,
     crate::generated::quorate::settlement::v1::SubscribeEventsResponse,
-    crate::generated::quorate::submit::v1::BatchSubmitTransactionsRequest,
     crate::generated::quorate::submit::v1::GetOutcomeRequest,
     crate::generated::quorate::submit::v1::GetOutcomeResponse,
     crate::generated::quorate::submit::v1::SubmitTransactionRequest,
