@@ -47,6 +47,7 @@ pub use visit::{AddressFault, identity_at};
 pub(crate) use allowance::Allowance;
 pub(crate) use clients::{Clients, attended};
 pub(crate) use server::serve_connections;
+pub(crate) use tracked::Connection;
 
 use std::time::Duration;
 

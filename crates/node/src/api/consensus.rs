@@ -29,7 +29,7 @@ use tonic::{Request, Response, Status};
 use super::drain::Drain;
 use super::place::Place;
 use super::source::{FinalityItem, PeerSource, ViewError};
-use crate::net::{Allowance, PeerIdentity, Traffic};
+use crate::net::{Allowance, Connection, PeerIdentity, Traffic};
 use crate::time::unix_millis;
 
 /// The one version of the peer protocol.
@@ -145,6 +145,8 @@ impl<S: PeerSource> ConsensusService for ConsensusApi<S> {
     ) -> Result<Response<HelloResponse>, Status> {
         let peer = caller(&request)?;
         self.admit(peer, CALL_BYTES)?;
+        let connection = Connection::of(request.extensions());
+        let connection = connection.ok_or_else(Fault::unauthenticated_peer)?;
         let hello = request.into_inner();
         let chain = ChainId(fixed_bytes(&hello.chain_id, "chain_id").map_err(Fault::from)?);
         let absent = |field| Fault::from(ConvertError::Missing { field });
@@ -166,7 +168,7 @@ impl<S: PeerSource> ConsensusService for ConsensusApi<S> {
         let another_process = if hello.visits {
             place.is_taken()
         } else {
-            !place.greet(hello.process)
+            !place.greet(hello.process, connection)
         };
         Ok(Response::new(HelloResponse {
             version: PEER_VERSION,

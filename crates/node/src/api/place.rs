@@ -6,66 +6,70 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// How long a place is kept for a process that has greeted and does not subscribe.
+use crate::net::Connection;
+
+/// How long a place is kept at most for a process that has greeted and does not subscribe.
 const KEPT: Duration = Duration::from_secs(10);
 
 /// Who has the place, if anybody does.
 #[derive(Debug, Default)]
 pub(super) struct Place(Mutex<Option<Holder>>);
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Holder {
     process: u64,
-    greeted: Instant,
-    /// The number of its subscription, as long as that is open.
-    subscription: Option<u64>,
+    by: Claim,
+}
+
+#[derive(Debug)]
+enum Claim {
+    /// It ends with its connection: a validator that finds itself far behind hangs up, and is back at once under another number.
+    Greeting(Instant, Connection),
+    /// The number of a subscription that is open.
+    Subscription(u64),
 }
 
 impl Holder {
     fn stays(&self) -> bool {
-        self.subscription.is_some() || self.greeted.elapsed() < KEPT
+        match &self.by {
+            Claim::Greeting(at, connection) => connection.is_open() && at.elapsed() < KEPT,
+            Claim::Subscription(_) => true,
+        }
     }
 }
 
 impl Place {
     /// Gives the place to a process that greets. `false`: another one has it.
-    pub(super) fn greet(&self, process: u64) -> bool {
+    pub(super) fn greet(&self, process: u64, connection: Connection) -> bool {
         let mut place = self.holder();
-        let (mine, others) = match *place {
-            Some(holder) if holder.process == process => (Some(holder), None),
-            other => (None, other),
-        };
-        if others.is_some_and(|holder| holder.stays()) {
-            return false;
+        match place.as_ref().filter(|holder| holder.stays()) {
+            Some(holder) if holder.process != process => return false,
+            Some(holder) if matches!(holder.by, Claim::Subscription(_)) => {}
+            _ => {
+                let by = Claim::Greeting(Instant::now(), connection);
+                *place = Some(Holder { process, by });
+            }
         }
-        *place = Some(Holder {
-            process,
-            greeted: Instant::now(),
-            subscription: mine.and_then(|holder| holder.subscription),
-        });
         true
     }
 
     /// Whether a process has the place.
     pub(super) fn is_taken(&self) -> bool {
-        self.holder().is_some_and(|holder| holder.stays())
+        self.holder().as_ref().is_some_and(Holder::stays)
     }
 
     /// Whoever subscribes has the place: it ends the subscription before it.
     pub(super) fn subscribe(&self, process: u64, subscription: u64) {
         *self.holder() = Some(Holder {
             process,
-            greeted: Instant::now(),
-            subscription: Some(subscription),
+            by: Claim::Subscription(subscription),
         });
     }
 
     /// A subscription is over.
     pub(super) fn leave(&self, subscription: u64) {
-        let mut place = self.holder();
-        if place.is_some_and(|holder| holder.subscription == Some(subscription)) {
-            *place = None;
-        }
+        self.holder()
+            .take_if(|holder| matches!(holder.by, Claim::Subscription(it) if it == subscription));
     }
 
     fn holder(&self) -> MutexGuard<'_, Option<Holder>> {
@@ -76,27 +80,43 @@ impl Place {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
 
     #[tokio::test(start_paused = true)]
     async fn the_second_process_is_told_until_the_first_is_gone() {
-        let place = Place::default();
+        let (place, open) = (Place::default(), Arc::new(()));
+        let greet = |process| place.greet(process, Connection::new(&open));
         assert!(!place.is_taken());
-        assert!(place.greet(1));
+        assert!(greet(1));
         assert!(place.is_taken());
-        assert!(!place.greet(2), "two that start at one time");
-        assert!(place.greet(1), "it greets again");
+        assert!(!greet(2), "two that start at one time");
+        assert!(greet(1), "it greets again");
         tokio::time::advance(KEPT).await;
-        assert!(place.greet(2), "the first never came");
+        assert!(greet(2), "the first never came");
         place.subscribe(2, 1);
         tokio::time::advance(KEPT).await;
-        assert!(!place.greet(1));
+        assert!(!greet(1));
         place.subscribe(2, 2);
         place.leave(1);
-        assert!(!place.greet(1), "only an older subscription ended");
-        assert!(place.greet(2));
-        assert!(!place.greet(1), "it is still subscribed");
+        assert!(!greet(1), "only an older subscription ended");
+        assert!(greet(2));
+        assert!(!greet(1), "it is still subscribed");
         place.leave(2);
-        assert!(place.greet(1));
+        assert!(greet(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_greeting_holds_the_place_no_longer_than_its_connection() {
+        let (place, first, second) = (Place::default(), Arc::new(()), Arc::new(()));
+        assert!(place.greet(1, Connection::new(&first)));
+        assert!(!place.greet(2, Connection::new(&second)));
+        drop(first);
+        assert!(!place.is_taken());
+        assert!(place.greet(2, Connection::new(&second)));
+        place.subscribe(2, 1);
+        assert!(place.greet(2, Connection::new(&Arc::new(()))));
+        assert!(place.is_taken(), "its subscription goes on");
     }
 }

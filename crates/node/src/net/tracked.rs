@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -24,12 +24,35 @@ impl<T: AsyncRead + AsyncWrite + Unpin + Send + 'static> Stream for T {}
 
 /// Who is on the other end, of whichever type its listener knows that by.
 #[derive(Clone)]
-pub(crate) struct Caller(Arc<dyn Any + Send + Sync>);
+pub(crate) struct Caller {
+    who: Arc<dyn Any + Send + Sync>,
+    connection: Connection,
+}
 
 impl Caller {
     /// Who made a request, if its listener knows callers as `T`.
     pub(super) fn of<T: Any>(request: &Extensions) -> Option<&T> {
-        request.get::<Self>()?.0.downcast_ref()
+        request.get::<Self>()?.who.downcast_ref()
+    }
+}
+
+/// The connection that a request came by. It does not keep it open.
+#[derive(Clone, Debug)]
+pub(crate) struct Connection(Weak<()>);
+
+impl Connection {
+    /// One that is open as long as `open` lives.
+    pub(crate) fn new(open: &Arc<()>) -> Self {
+        Self(Arc::downgrade(open))
+    }
+
+    /// That of a request which came to a listener.
+    pub(crate) fn of(request: &Extensions) -> Option<Self> {
+        Some(request.get::<Caller>()?.connection.clone())
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        self.0.strong_count() > 0
     }
 }
 
@@ -38,6 +61,7 @@ impl Caller {
 pub(crate) struct Tracked {
     stream: Box<dyn Stream>,
     caller: Caller,
+    _open: Arc<()>,
     _guard: Box<dyn Send>,
     /// Until it has begun.
     beginning: Option<Beginning>,
@@ -57,9 +81,14 @@ impl Tracked {
         caller: impl Any + Send + Sync,
         guard: impl Send + 'static,
     ) -> Self {
+        let open = Arc::new(());
         Self {
             stream: Box::new(stream),
-            caller: Caller(Arc::new(caller)),
+            caller: Caller {
+                who: Arc::new(caller),
+                connection: Connection::new(&open),
+            },
+            _open: open,
             _guard: Box::new(guard),
             beginning: Some(Beginning {
                 bytes_left: PREFACE_BYTES,

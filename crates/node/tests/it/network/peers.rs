@@ -363,3 +363,28 @@ async fn who_only_asks_takes_nobodys_place() {
     assert!(!hello(1, false).await.another_process, "it still has it");
     assert!(hello(8, false).await.another_process);
 }
+
+#[tokio::test]
+async fn who_greets_and_hangs_up_leaves_the_place_to_the_next() {
+    let (server, first) = pair().await;
+    let second = dial(&tls(&usual(), 1, 2), 0, server.address);
+    let is_told = async |client: &Client, process| {
+        let request = HelloRequest {
+            process,
+            ..greeting(&usual())
+        };
+        let answer = client.clone().hello(request).await.unwrap();
+        answer.into_inner().another_process
+    };
+    assert!(!is_told(&first, 7).await);
+    assert!(is_told(&second, 8).await);
+    drop(first);
+    let free = async {
+        while is_told(&second, 8).await {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    // Less than a greeting lasts on a connection that stays.
+    let free = timeout(Duration::from_secs(8), free).await;
+    free.expect("the place is kept for a process that is gone");
+}
