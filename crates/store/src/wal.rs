@@ -87,8 +87,7 @@ struct Group {
     last: Sequence,
 }
 
-/// Buffers above this are given back to the allocator after a flush. They grow by doubling, so it is twice what a group at full
-/// load may take.
+/// Buffers above this are given back to the allocator after a flush. They grow by doubling: a group of half as much keeps its own.
 const SPARE_BYTES_MAX: usize = 16 << 20;
 
 /// Reads a whole log and changes nothing: for operators' checks. Every record is handed to `visit`, oldest first; the answer
