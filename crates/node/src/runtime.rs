@@ -293,12 +293,12 @@ impl Node {
         let mut restored = Archive::restore(&opened.tables)?;
         let (tables, wal) = (&opened.tables, &mut opened.wal);
         let of = term.as_ref();
-        let mut begun = term::enter(&committee, of, me, tables, wal, restored.head.as_ref())?;
+        let mut begun = term::enter(&committee, of, me, tables, wal, &restored)?;
         if let (Begun::Missing, Some(term)) = (begun, of)
             && term::reach(&genesis, &own, term, tables, wal)?
         {
             restored = Archive::restore(tables)?;
-            begun = term::enter(&committee, of, me, tables, wal, restored.head.as_ref())?;
+            begun = term::enter(&committee, of, me, tables, wal, &restored)?;
         }
         restored = Archive::restore(&opened.tables)?;
         // Whoever has run with this share, and not from this store, may have said what it does not know. So has a rival.

@@ -11,6 +11,7 @@ mod leaving;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use quorate_consensus::Checkpoint;
 use quorate_files::keystore::Secrets;
 use quorate_files::{Audience, Existing, write_file};
 use quorate_store::disk::AnyDisk;
@@ -18,11 +19,11 @@ use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::Wal;
 use quorate_sync::{Root, Term};
 use quorate_types::{
-    Committee, Decode, Encode, Epoch, Genesis, GenesisError, Header, IdentityKey, ValidatorIndex,
+    Committee, Decode, Encode, Epoch, Genesis, GenesisError, IdentityKey, ValidatorIndex,
 };
 use quorate_validator::Carried;
 
-use super::archive::put_replay_from;
+use super::archive::{Restored, put_replay_from};
 use super::blocks::forget_all;
 use super::error::NodeError;
 use super::store::{Owner, TABLES_FILE, create_directory, look_into_tables};
@@ -189,7 +190,7 @@ pub(crate) fn enter(
     me: ValidatorIndex,
     tables: &Tables,
     wal: &mut Wal<AnyDisk>,
-    head: Option<&Header>,
+    restored: &Restored,
 ) -> Result<Begun, NodeError> {
     let Some(term) = term else {
         return Ok(Begun::Before);
@@ -199,7 +200,10 @@ pub(crate) fn enter(
     if entered.map_err(NodeError::stored("entered term"))? == Some(committee.epoch()) {
         return Ok(Begun::Before);
     }
-    if head != Some(&term.certificate.header) {
+    // An ordinary checkpoint of the same height will not do: it says who leads next, and what is output, among those who sat before.
+    if restored.head.as_ref() != Some(&term.certificate.header)
+        || restored.checkpoint != Some(Checkpoint::start(committee.start()))
+    {
         return Ok(Begun::Missing);
     }
     let position = carry_over(wal, Carried::new(me), committee.start().height)?;

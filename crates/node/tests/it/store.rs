@@ -5,6 +5,7 @@ mod damage;
 mod database;
 mod disk;
 mod flood;
+mod lost;
 mod market;
 mod pruning;
 mod ready;

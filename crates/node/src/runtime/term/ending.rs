@@ -72,7 +72,10 @@ pub(crate) fn reach(
         ledger,
         archive,
         gc_round,
-        last: None,
+        // The checkpoint itself may stand there.
+        last: restored
+            .head
+            .filter(|head| *head == term.certificate.header),
         end: term.is_refounded().then(|| term.committee.start().height),
         void: Vec::new(),
     };

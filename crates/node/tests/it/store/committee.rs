@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chacha20::ChaCha20Rng;
+use quorate_crypto::ThresholdPublic;
 use quorate_crypto::dealer::deal;
 use quorate_crypto::identity::IdentitySecret;
 use quorate_files::address::ListenAddress;
@@ -30,7 +31,8 @@ use quorate_store::disk::MemoryDisk;
 use quorate_types::{
     AccountId, Allocation, AssetId, Body, Certificate, ChainId, Claim, DomainTag, Encode, Epoch,
     Execution, Genesis, GenesisAsset, Header, KeySignature, Member, MerkleProof, PastHead,
-    ProofBundle, Round, RuleParameters, RulesNumber, ShardId, SignedTransaction, Transaction,
+    ProofBundle, Round, RuleParameters, RulesNumber, ShardId, Signature, SignedTransaction,
+    Transaction, ValidatorIndex,
 };
 use rand_core::SeedableRng;
 use tempfile::TempDir;
@@ -154,6 +156,24 @@ impl Committee {
         keys(self.seed, Execution::Opaque)
             .secrets
             .swap_remove(usize::from(index))
+    }
+
+    /// The committee's signature, of the shares of all but the one in the last seat.
+    pub(crate) fn sign(&self, message: &[u8]) -> Signature {
+        let Genesis {
+            members,
+            group_key,
+            quorum,
+            ..
+        } = &self.genesis;
+        let keys: Vec<_> = members.iter().map(|member| member.share_key).collect();
+        let public = ThresholdPublic::parse(group_key, &keys, usize::from(*quorum)).unwrap();
+        let shares = (0..*quorum).map(|index| {
+            let share = self.secrets(index).share.unwrap();
+            (ValidatorIndex(index), share.sign_share(message))
+        });
+        let shares: Vec<_> = shares.collect();
+        public.combine(message, &shares).unwrap().signature
     }
 
     /// The first member sends one atom to its other account: its transaction of that sequence number.

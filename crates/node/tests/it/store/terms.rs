@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use quorate_crypto::ThresholdPublic;
 use quorate_files::config::Config;
 use quorate_files::keystore::Secrets;
 use quorate_files::seat;
@@ -11,7 +10,6 @@ use quorate_ledger::MADE_UP;
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_types::{
     CommitteeHash, Encode, Epoch, Execution, Member, NextCommittee, RulesNumber, Signature,
-    ThresholdKey, ValidatorIndex,
 };
 
 use super::committee::{Committee, SIZE, Seat, stop_all, until, until_settled};
@@ -131,24 +129,12 @@ impl Change {
             members,
             signature: Signature([0; 48]),
         };
-        let keys: Vec<ThresholdKey> = genesis.members.iter().map(share_key).collect();
-        let public = ThresholdPublic::parse(&genesis.group_key, &keys, 3).unwrap();
-        let message = next.signing_bytes();
-        let shares = (0..CHANGED).map(|index| {
-            let share = self.committee.secrets(index).share.unwrap();
-            (ValidatorIndex(index), share.sign_share(&message))
-        });
-        let shares: Vec<_> = shares.collect();
-        next.signature = public.combine(&message, &shares).unwrap().signature;
+        next.signature = self.committee.sign(&next.signing_bytes());
         for index in 0..2 {
             seat::write(&self.next_share(index), [&next]).unwrap();
         }
         next
     }
-}
-
-const fn share_key(member: &Member) -> ThresholdKey {
-    member.share_key
 }
 
 /// Waits for the end of the term.
