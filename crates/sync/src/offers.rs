@@ -99,14 +99,15 @@ impl Offers {
         commits.map(Arc::clone).collect()
     }
 
-    /// A commit was executed.
+    /// A commit was executed. One that ends the term is a point of the next alone.
     pub fn executed(&mut self, commit: &Commit, execution: &Execution) {
         let record = CommitRecord {
             header: execution.header.clone(),
             blocks: commit.references().collect(),
         };
         self.commits.insert(commit.height, Arc::new(record));
-        if !commit.height.0.is_multiple_of(self.interval) {
+        if !commit.height.0.is_multiple_of(self.interval) || execution.header.successor().is_some()
+        {
             return;
         }
         let point = Point {

@@ -72,6 +72,12 @@ pub enum PointError {
         /// Where the term begins.
         start: Height,
     },
+    /// The committee's term ends there. Only whoever executes that commit learns that nothing above it counts.
+    #[error("height {height} is the last of the term: one joins there as a member of the next")]
+    LastOfTerm {
+        /// The height.
+        height: Height,
+    },
     /// The certificate's signature is not the committee's.
     #[error("the certificate of height {height} does not verify")]
     Certificate {
@@ -154,7 +160,7 @@ impl<K: VerifiesGroup> Trust<K> {
     }
 
     /// Checks a point. What was committed there is final, and agreement goes on at the place returned: a
-    /// commit decides all slots of its leaders' round. The commit that the term begins after is a point too.
+    /// commit decides all slots of its leaders' round. The commit that the term begins after is a point too; the one that ends it is none.
     ///
     /// # Errors
     /// [`PointError`].
@@ -166,6 +172,11 @@ impl<K: VerifiesGroup> Trust<K> {
             return Err(PointError::EarlierTerm {
                 height: header.height,
                 start: start.height,
+            });
+        }
+        if header.height > start.height && header.successor().is_some() {
+            return Err(PointError::LastOfTerm {
+                height: header.height,
             });
         }
         let found = point.history.root();

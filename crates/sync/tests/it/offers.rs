@@ -2,7 +2,9 @@
 
 use quorate_ledger::Ledger;
 use quorate_sync::Offers;
-use quorate_types::{BlockId, BlockRef, Commit, Height, Round, Timestamp, ValidatorIndex};
+use quorate_types::{
+    BlockId, BlockRef, Commit, CommitteeHash, Height, Round, Timestamp, ValidatorIndex,
+};
 
 use crate::support::genesis;
 
@@ -28,6 +30,10 @@ impl Chain {
     }
 
     fn execute(&mut self) -> Height {
+        self.execute_naming(CommitteeHash::ZERO)
+    }
+
+    fn execute_naming(&mut self, next_committee: CommitteeHash) -> Height {
         let height = self.ledger.head().height.next();
         let commit = Commit {
             height,
@@ -39,7 +45,8 @@ impl Chain {
             timestamp_ms: height.0,
             blocks: Vec::new(),
         };
-        let execution = self.ledger.execute(&commit).unwrap();
+        let mut execution = self.ledger.execute(&commit).unwrap();
+        execution.header.next_committee = next_committee;
         self.offers.executed(&commit, &execution);
         height
     }
@@ -150,4 +157,13 @@ fn a_point_whose_tail_is_not_all_here_is_not_offered() {
     assert_eq!(chain.newest(29), None);
     chain.grow(30);
     assert_eq!(chain.newest(30), Some(30));
+}
+
+#[test]
+fn the_last_height_of_a_term_is_no_point_of_it() {
+    let mut chain = Chain::new();
+    chain.grow(19);
+    let last = chain.execute_naming(CommitteeHash([1; 32]));
+    chain.offers.certified(last, chain.now);
+    assert_eq!(chain.newest(20), Some(10));
 }

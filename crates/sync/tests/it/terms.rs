@@ -130,3 +130,18 @@ fn one_joins_a_term_where_it_begins_or_later_and_not_before() {
             .all(|block| block.round >= Round(30))
     );
 }
+
+/// Who joined there would not know that the term is over, and sign what its committee orders above the end.
+#[test]
+fn nobody_joins_a_term_where_it_ends() {
+    let chain = Chain::new(30);
+    let trust = Trust::new(chain.committee.clone(), chain.rule).unwrap();
+    assert!(trust.point(&chain.point(30)).is_ok());
+    let last = Point {
+        certificate: term(&chain).certificate,
+        ..chain.point(30)
+    };
+    assert_eq!(trust.certificate(&last.certificate), Ok(()));
+    let height = START.height;
+    assert_eq!(trust.point(&last), Err(PointError::LastOfTerm { height }));
+}
