@@ -131,8 +131,13 @@ impl Shared {
     }
 
     /// Takes transactions that waited while the node did not run, as if clients sent them again; but for those that were executed
-    /// meanwhile.
-    pub(super) async fn submit_again(self: &Arc<Self>, mut transactions: Vec<Bytes>) {
+    /// meanwhile. Admission does not know what own blocks of the log carry. So where they `may_follow` on such blocks, those that it refuses go
+    /// on all the same, as they would have without the restart: execution decides.
+    pub(super) async fn submit_again(
+        self: &Arc<Self>,
+        mut transactions: Vec<Bytes>,
+        may_follow: bool,
+    ) {
         if transactions.is_empty() {
             return;
         }
@@ -156,9 +161,15 @@ impl Shared {
                     break;
                 }
             }
+            let mut refused = left.len();
+            if may_follow {
+                // What is said of committees follows on nothing.
+                left.retain(|bytes| !NextCommittee::is_meant(bytes));
+                refused -= shared.push(left).into_iter().flatten().count();
+            }
             tracing::info!(
                 transactions = all,
-                refused = left.len(),
+                refused,
                 "transactions that waited here go on"
             );
             Ok(())

@@ -1,9 +1,15 @@
 //! What clients were told is accepted outlives every orderly end of a validator.
 
+use std::cell::Cell;
+use std::time::Duration;
+
 use quorate_node::NodeError;
 use quorate_types::Execution;
 
 use super::committee::{Committee, stop_all, until, until_settled};
+
+/// More transfers than wait while blocks are made.
+const WAITING: u64 = 40;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_waits_for_a_block_is_there_after_a_restart() {
@@ -24,6 +30,47 @@ async fn what_waits_for_a_block_is_there_after_a_restart() {
     members[0].submit(committee.transfer(12)).await.unwrap();
     until_settled(&members, 13).await;
     assert_eq!(members[1].transactions().await, 13);
+    stop_all(members).await;
+}
+
+/// The state does not know of the transfers in its blocks, so that those that wait seem to have numbers that are too high.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_follows_on_blocks_that_are_not_ordered_yet_is_there_after_a_restart() {
+    let committee = Committee::executing(62, Execution::Ledger);
+    let mut members = committee.start_all().await;
+    members[0].submit(committee.transfer(0)).await.unwrap();
+    until_settled(&members, 1).await;
+    let others = members.split_off(1);
+    let sent = Cell::new(1);
+    let send = async {
+        loop {
+            let transfer = committee.transfer(sent.replace(sent.get() + 1));
+            members[0].submit(transfer).await.unwrap();
+            // Without the others it makes one more block at most.
+            if members[0].status().await.pool_transactions() > WAITING {
+                break;
+            }
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+    };
+    let stop = async {
+        until("its blocks carry transfers", || async {
+            sent.get() > WAITING / 2
+        })
+        .await;
+        stop_all(others).await;
+    };
+    tokio::join!(send, stop);
+    stop_all(members).await;
+    // Alone it gets no further.
+    stop_all(vec![committee.start(0).await]).await;
+
+    let members = committee.start_all().await;
+    until_settled(&members, sent.get()).await;
+    members[1]
+        .submit(committee.transfer(sent.get()))
+        .await
+        .unwrap();
     stop_all(members).await;
 }
 
