@@ -5,6 +5,7 @@
 //! them at one height. Its height is certified by then, and with the commits below it that go into the same transaction others can
 //! join there.
 
+mod certificates;
 pub(crate) mod history;
 pub(crate) mod outcomes;
 mod receipts;
@@ -362,31 +363,6 @@ impl Archive {
         let recent = self.read();
         let first = recent.executed.keys().next();
         first.map_or(recent.head, |first| Height(first.0.saturating_sub(1)))
-    }
-
-    /// Writes down the certificates up to a height that is not stored itself: the log brings that back, but not what a lost committee
-    /// certified.
-    pub(crate) fn keep_certificates(&self, last: Height) -> Result<(), NodeError> {
-        let mut batch = Batch::new();
-        for (height, executed) in self.read().executed.range(..=last) {
-            if let Some(signature) = executed.signature {
-                batch.put(CERTIFICATES, height.0.to_be_bytes(), signature.0);
-            }
-        }
-        Ok(self.tables.commit(&batch)?)
-    }
-
-    /// Finds those of heights that were executed again.
-    pub(crate) fn recall_certificates(&self) -> Result<(), NodeError> {
-        let executed = self.read().executed.clone();
-        for (height, executed) in executed.range(self.certified().next()..) {
-            let Some(signature) = stored_signature(&self.tables, *height)? else {
-                break;
-            };
-            let header = executed.header.clone();
-            self.certify(&Certificate { header, signature });
-        }
-        Ok(())
     }
 
     /// Writes certificates of stored heights that came since the last batch: once no more batches come.

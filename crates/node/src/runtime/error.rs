@@ -207,6 +207,14 @@ pub enum NodeError {
         /// The header signed.
         certified: HeaderHash,
     },
+    /// A lost shard goes on below the state that is stored here.
+    #[error(
+        "this shard goes on above height {last} with another committee, and the state here is of a later height, which counts no more: keep the data directory, and talk to the network's operators"
+    )]
+    Void {
+        /// The last height that counts.
+        last: Height,
+    },
     /// More members lied than the committee can bear.
     #[error(
         "{of}: the shares of all members agree on something that does not verify, which takes more liars than this committee can bear; the evidence names them. What this validator committed since may be wrong"

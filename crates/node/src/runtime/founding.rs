@@ -239,6 +239,12 @@ pub(crate) async fn run(mut founder: Founder, shared: Arc<Shared>, stop: Cancell
 }
 
 impl Shared {
+    /// Whether a beacon would give this chain another committee, if its own were lost.
+    pub(super) fn may_be_lost(&self) -> bool {
+        let network = self.genesis.network.as_ref();
+        network.is_some_and(|it| it.beacon.is_some()) && self.genesis.shard != ShardId::BEACON
+    }
+
     /// The beacon's word for the key of this chain's committee of an epoch. In a shard that was lost the state has it only once a record is
     /// ordered.
     pub(super) fn vouched(&self, epoch: Epoch) -> Option<EpochProof> {
@@ -253,8 +259,12 @@ impl Shared {
     pub(super) fn is_replaced(&self, record: &EpochProof) -> bool {
         let key = &record.key.key;
         let is_later = key.shard == self.committee.shard() && key.epoch > self.committee.epoch();
-        if !is_later || self.successor().is_some() {
+        if !is_later {
             return false;
+        }
+        if let Some(next) = self.successor() {
+            // The term's last commit is executed, but the committee may be lost before it has certified that.
+            return next.starting(TermStart::default()).hash() != key.committee;
         }
         let (next, _) = self.archive.latest_snapshot().prove(&StateKey::SUCCESSOR);
         let next = next.and_then(|bytes| Committee::from_bytes(&bytes).ok());
@@ -288,9 +298,7 @@ impl Shared {
             return Ok(false);
         }
         if self.archive.checkpoint() > last {
-            return Err(NodeError::Seat(format!(
-                "this shard goes on above height {last} with another committee, and the state here is of a later height, which counts no more: keep the data directory, and talk to the network's operators"
-            )));
+            return Err(NodeError::Void { last });
         }
         let (epoch, certified) = (term.committee.epoch(), self.archive.certified());
         tracing::warn!(
@@ -302,7 +310,7 @@ impl Shared {
             tracing::error!(%certified, "what was certified above it never happened");
         }
         // Nobody else may have them.
-        self.archive.keep_certificates(last)?;
+        self.archive.keep_certificates(Height(0))?;
         term::write(&self.data_dir, &self.genesis, &term)?;
         self.fail(NodeError::TermOver { epoch });
         Ok(true)

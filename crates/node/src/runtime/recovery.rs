@@ -12,7 +12,7 @@ use quorate_store::tables::Tables;
 use quorate_store::wal::{Position, RecordRef, Wal};
 use quorate_sync::Term;
 use quorate_types::{Block, Genesis, Round};
-use quorate_validator::{Effect, Logged, Resume, Validator};
+use quorate_validator::{Effect, Input, Logged, Resume, Validator};
 
 use super::archive::{Archive, Restored};
 use super::error::NodeError;
@@ -103,18 +103,20 @@ pub(crate) fn run(
             failed = replay.record(&record).err();
         }
     })?;
-    match failed {
-        Some(error) => Err(error),
-        None => {
-            tracing::info!(
-                records = replay.records,
-                height = %replay.recovered.ledger.head().height,
-                round = %replay.recovered.validator.status().round,
-                "recovered"
-            );
-            Ok(replay.recovered)
-        }
+    if let Some(error) = failed {
+        return Err(error);
     }
+    for certificate in shared.archive.kept_certificates()? {
+        let from = shared.me;
+        replay.step(Input::Certificate { from, certificate })?;
+    }
+    tracing::info!(
+        records = replay.records,
+        height = %replay.recovered.ledger.head().height,
+        round = %replay.recovered.validator.status().round,
+        "recovered"
+    );
+    Ok(replay.recovered)
 }
 
 struct Replay<'a> {
@@ -150,6 +152,13 @@ impl Replay<'_> {
         Ok(block)
     }
 
+    fn step(&mut self, input: Input) -> Result<(), NodeError> {
+        let mut out = Vec::new();
+        let validator = &mut self.recovered.validator;
+        validator.step(self.shared.now(), input, &mut out);
+        self.carry_out(out)
+    }
+
     /// Executes what recovery commits again; everything else waits for the node to run.
     fn carry_out(&mut self, effects: Vec<Effect>) -> Result<(), NodeError> {
         for effect in effects {
@@ -157,13 +166,9 @@ impl Replay<'_> {
                 Effect::Execute(commit) => {
                     let input =
                         execution::replay(&mut self.recovered.ledger, &commit, self.shared)?;
-                    let Some(input) = input else {
-                        continue;
-                    };
-                    let mut out = Vec::new();
-                    let validator = &mut self.recovered.validator;
-                    validator.step(self.shared.now(), input, &mut out);
-                    self.carry_out(out)?;
+                    if let Some(input) = input {
+                        self.step(input)?;
+                    }
                 }
                 Effect::Diverged {
                     height,

@@ -120,6 +120,13 @@ pub(super) fn recorded(tables: &Tables) -> Result<Option<Term>, NodeError> {
     recorded.map_err(NodeError::stored("term"))
 }
 
+/// The epoch of the term that the log tells of, unless it is the first.
+fn entered(tables: &Tables) -> Result<Option<Epoch>, NodeError> {
+    let entered = tables.get(TERM, ENTERED)?;
+    let entered = entered.map(|bytes| Epoch::from_bytes(&bytes)).transpose();
+    entered.map_err(NodeError::stored("entered term"))
+}
+
 /// If the tables hold the state of a later term than the file names, a crash came in between: writes the file, and says so.
 #[inline]
 pub(crate) fn catch_up(
@@ -195,10 +202,16 @@ pub(crate) fn enter(
     let Some(term) = term else {
         return Ok(Begun::Before);
     };
-    let entered = tables.get(TERM, ENTERED)?;
-    let entered = entered.map(|bytes| Epoch::from_bytes(&bytes)).transpose();
-    if entered.map_err(NodeError::stored("entered term"))? == Some(committee.epoch()) {
+    if entered(tables)? == Some(committee.epoch()) {
         return Ok(Begun::Before);
+    }
+    let last = committee.start().height;
+    if restored
+        .head
+        .as_ref()
+        .is_some_and(|head| head.height > last)
+    {
+        return Err(NodeError::Void { last });
     }
     // An ordinary checkpoint of the same height will not do: it says who leads next, and what is output, among those who sat before.
     if restored.head.as_ref() != Some(&term.certificate.header)
@@ -206,12 +219,12 @@ pub(crate) fn enter(
     {
         return Ok(Begun::Missing);
     }
-    let position = carry_over(wal, Carried::new(me), committee.start().height)?;
+    let position = carry_over(wal, Carried::new(me), last)?;
     let mut batch = Batch::new();
     put_replay_from(&mut batch, position);
     begin(&mut batch, term);
     tables.commit(&batch)?;
-    tracing::info!(epoch = %committee.epoch(), height = %committee.start().height, "a new term begins");
+    tracing::info!(epoch = %committee.epoch(), height = %last, "a new term begins");
     Ok(Begun::Now)
 }
 

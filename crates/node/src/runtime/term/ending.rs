@@ -17,7 +17,7 @@ use super::super::archive::{Archive, ArchiveBatch, put_certificate};
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
 use super::super::{recovery, waiting};
-use super::{record, sat_before};
+use super::{entered, record, recorded, sat_before};
 
 /// Everything up to the commit that a term begins after. The ledger stands there.
 pub(crate) fn last_batch(archive: &Archive, term: &Term) -> Result<ArchiveBatch, NodeError> {
@@ -44,6 +44,10 @@ pub(crate) fn reach(
     let Some(me) = committee.index_of(identity).filter(|_| follows) else {
         return Ok(false);
     };
+    if recorded(tables)?.is_some() && entered(tables)? != Some(committee.epoch()) {
+        // That term never began here: the log is of the one before.
+        return Ok(false);
+    }
     let restored = Archive::restore(tables)?;
     let ledger = recovery::ledger(genesis, &restored, tables)?;
     let archive = Archive::new(
@@ -91,6 +95,10 @@ pub(crate) fn reach(
     let Some(own) = &replay.last else {
         return Ok(false);
     };
+    if replay.end.is_some_and(|end| own.height < end) {
+        // The log's term ended before: it is a later committee that was lost.
+        return Ok(false);
+    }
     let certified = &term.certificate.header;
     if own != certified {
         return Err(NodeError::Diverged {
@@ -99,7 +107,9 @@ pub(crate) fn reach(
             certified: certified.hash(),
         });
     }
-    replay.archive.recall_certificates()?;
+    for certificate in replay.archive.kept_certificates()? {
+        replay.archive.certify(&certificate);
+    }
     let mut written = last_batch(&replay.archive, term)?;
     replay.archive.put_certificates(&mut written);
     waiting::put(tables, &mut written.batch, replay.give_back())?;
@@ -153,11 +163,7 @@ impl Replay {
             Effect::Execute(commit) => {
                 let execution = self.ledger.execute(&commit)?;
                 let header = execution.header.clone();
-                let ends = match self.end {
-                    Some(end) => end == header.height,
-                    None => execution.next_committee.is_some(),
-                };
-                if ends {
+                if execution.next_committee.is_some() || self.end == Some(header.height) {
                     self.last = Some(header.clone());
                 }
                 self.archive.push(execution);

@@ -44,7 +44,7 @@ use crate::network::browser::ask;
 /// Validators of every committee here.
 pub(crate) const SIZE: u16 = 4;
 /// Nothing here takes longer on a machine that works.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The files of a committee's validators, and their keys.
 pub(crate) struct Committee {

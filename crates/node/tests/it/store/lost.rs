@@ -1,18 +1,23 @@
 //! A shard whose committee is lost goes on with another one, of which one member has the state (SH20). The test speaks for the beacon.
 
 use std::path::Path;
+use std::time::Duration;
 
 use quorate_files::keystore::Secrets;
-use quorate_node::Node;
 use quorate_node::database::{self, Directory};
+use quorate_node::{Node, NodeError, StartOptions};
+use quorate_store::disk::MemoryDisk;
 use quorate_sync::Term;
 use quorate_types::{
-    Certificate, Encode, Epoch, EpochOrigin, EpochProof, EpochRecord, EpochRecordHash, Execution,
-    Genesis, Hash32, Header, Member, Network, NetworkShard, ShardId, ShardKey, TermStart,
+    Certificate, Decode, Encode, Epoch, EpochOrigin, EpochProof, EpochRecord, EpochRecordHash,
+    Execution, Genesis, Hash32, Header, Member, Network, NetworkShard, NextCommittee, RulesNumber,
+    ShardId, ShardKey, Signature, TermStart,
 };
 use quorate_validator::CHECKPOINT_HEIGHTS;
+use tempfile::TempDir;
 
-use super::committee::{Committee, Seat, copy_directory, stop_all, until, until_settled};
+use super::committee::{Committee, PATIENCE, Seat, copy_directory, stop_all, until, until_settled};
+use super::terms::ended;
 
 const SHARD: ShardId = ShardId(1);
 /// The epoch of those who go on.
@@ -29,11 +34,12 @@ struct Loss {
 }
 
 impl Loss {
-    fn new(seed: u64) -> Self {
+    fn new(seed: u64, rules: RulesNumber) -> Self {
         let (beacon, fresh) = (Committee::new(seed + 1), Committee::new(seed + 2));
         let alone = Committee::executing(seed, Execution::Ledger).genesis;
         let shards = [SHARD, ShardId(2)].map(|shard| Genesis {
             shard,
+            rules,
             ..alone.clone()
         });
         let mut network = Network::bind(&shards).unwrap();
@@ -129,22 +135,85 @@ impl Loss {
         }
     }
 
-    /// Starts the members of a term below `place`: the first with a copy of its store, the others with nothing.
+    /// Starts a member of a term below `place`, with what it has there.
+    async fn start(&self, term: &Term, place: &Path, index: u16) -> Result<Seat, NodeError> {
+        let mut config = self.shard.config(index);
+        config.data_dir = place.join(index.to_string());
+        std::fs::create_dir_all(&config.data_dir).unwrap();
+        std::fs::write(config.data_dir.join("term"), term.to_bytes()).unwrap();
+        let secrets = Secrets {
+            share: self.fresh.secrets(index).share,
+            ..self.shard.secrets(index)
+        };
+        Node::start(config, secrets).await.map(Seat::new)
+    }
+
+    /// Copies the stores of some members.
+    fn copy(&self, of: &[u16]) -> TempDir {
+        let place = tempfile::tempdir().unwrap();
+        for index in of {
+            let copy = place.path().join(index.to_string());
+            copy_directory(&self.shard.data_dir(*index), &copy);
+        }
+        place
+    }
+
+    /// Starts a term below `place`, and requires that its members agree on its first height.
     async fn go_on(&self, term: &Term, place: &Path) -> Vec<Seat> {
-        copy_directory(&self.shard.data_dir(0), &place.join("0"));
-        let mut seats = Vec::new();
-        for index in AFTER {
-            let mut config = self.shard.config(index);
-            config.data_dir = place.join(index.to_string());
-            std::fs::create_dir_all(&config.data_dir).unwrap();
-            std::fs::write(config.data_dir.join("term"), term.to_bytes()).unwrap();
-            let secrets = Secrets {
-                share: self.fresh.secrets(index).share,
-                ..self.shard.secrets(index)
-            };
-            seats.push(Seat::new(Node::start(config, secrets).await.unwrap()));
+        // Who joins has started only once another one has.
+        let [a, b, c] = AFTER.map(|index| Box::pin(self.start(term, place, index)));
+        let started = tokio::time::timeout(PATIENCE, async { tokio::try_join!(a, b, c) }).await;
+        let seats = Vec::from(<[Seat; 3]>::from(started.expect("all start").unwrap()));
+        let first = term.committee.start().height.0 + 1;
+        for seat in &seats {
+            until("the first height is executed", || async {
+                seat.status().await.executed_height() >= first
+            })
+            .await;
+        }
+        let header = seats[0].header(first).await;
+        assert_eq!(header.epoch, EPOCH);
+        for seat in &seats {
+            assert_eq!(seat.header(first).await, header);
         }
         seats
+    }
+
+    /// The first committee hands over to the same members, and all stop. Those in `behind` get the tables back that they had before: as if
+    /// they had executed the last commit, and never seen its certificate. Gives that commit's height.
+    async fn turn(&self, behind: &[u16]) -> u64 {
+        let genesis = &self.shard.genesis;
+        let mut next = NextCommittee {
+            rules: genesis.rules,
+            chain: genesis.chain_id(),
+            shard: SHARD,
+            epoch: Epoch(1),
+            quorum: genesis.quorum,
+            members: genesis.members.clone(),
+            signature: Signature([0; 48]),
+        };
+        next.signature = self.shard.sign(&next.signing_bytes());
+        let seats = self.shard.start_all().await;
+        seats[0].submit(self.shard.transfer(0)).await.unwrap();
+        until_settled(&seats, 1).await;
+        stop_all(seats).await;
+        let before = self.copy(behind);
+        let seats = self.shard.start_all().await;
+        seats[0].submit(next.to_bytes()).await.unwrap();
+        let ends: Vec<_> = seats.into_iter().map(ended).map(tokio::spawn).collect();
+        for end in ends {
+            end.await.unwrap();
+        }
+        let term = std::fs::read(self.shard.data_dir(0).join("term")).unwrap();
+        for index in behind {
+            let (data, before) = (
+                self.shard.data_dir(*index),
+                before.path().join(index.to_string()),
+            );
+            std::fs::copy(before.join("tables.redb"), data.join("tables.redb")).unwrap();
+            std::fs::remove_file(data.join("term")).unwrap();
+        }
+        Term::from_bytes(&term).unwrap().committee.start().height.0
     }
 }
 
@@ -156,7 +225,7 @@ fn certify(by: &Committee, header: Header) -> Certificate {
 /// A checkpoint knows where the lost committee's agreement stood. That counts for nothing, also if the last height is the checkpoint's own.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_has_the_state_agrees_with_those_who_join_wherever_its_checkpoint_is() {
-    let loss = Loss::new(170);
+    let loss = Loss::new(170, RulesNumber::NEWEST);
     loss.run().await;
     let checkpoint = loss.checkpoint();
     let alone = loss.shard.start(0).await;
@@ -168,24 +237,118 @@ async fn who_has_the_state_agrees_with_those_who_join_wherever_its_checkpoint_is
     stop_all(vec![alone]).await;
 
     for term in terms {
-        let place = tempfile::tempdir().unwrap();
+        let place = loss.copy(&[0]);
         let seats = loss.go_on(&term, place.path()).await;
-        let first = term.committee.start().height.0 + 1;
-        for seat in &seats {
-            until("the first height is executed", || async {
-                seat.status().await.executed_height() >= first
-            })
-            .await;
-        }
-        let header = seats[1].header(first).await;
-        assert_eq!(header.epoch, EPOCH);
-        assert_eq!(
-            seats[0].header(first).await,
-            header,
-            "checkpoint at {checkpoint}"
-        );
         // What it had put into blocks above the last height is ordered again.
         until_settled(&seats, 2).await;
         stop_all(seats).await;
     }
+}
+
+/// No log leads back from a checkpoint, and what is certified above the last height never happened.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_has_a_later_state_sits_again_only_without_it() {
+    let loss = Loss::new(220, RulesNumber::NEWEST);
+    stop_all(vec![loss.shard.start(1).await]).await;
+    let early = loss.copy(&[1]);
+    loss.run().await;
+    let last = loss.checkpoint() - 1;
+    let alone = loss.shard.start(0).await;
+    let term = loss.term(alone.header(last).await);
+    stop_all(vec![alone]).await;
+
+    let place = loss.copy(&[0, 1]);
+    let place = place.path();
+    let refused = tokio::time::timeout(PATIENCE, loss.start(&term, place, 0)).await;
+    let refused = refused.expect("it does not wait to join").err();
+    assert!(
+        matches!(refused, Some(NodeError::Void { .. })),
+        "{refused:?}"
+    );
+
+    // The other one had no checkpoint yet.
+    let tables = "1/tables.redb";
+    std::fs::copy(early.path().join(tables), place.join(tables)).unwrap();
+    std::fs::remove_dir_all(place.join("0/log")).unwrap();
+    for file in ["0/tables.redb", "0/store-id"] {
+        std::fs::remove_file(place.join(file)).unwrap();
+    }
+    stop_all(loss.go_on(&term, place).await).await;
+}
+
+/// No quorum is left that could sign them again, and the beacon must be shown the last one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_is_left_has_its_certificates_after_a_restart() {
+    let loss = Loss::new(190, RulesNumber::NEWEST);
+    let seats = loss.shard.start_all().await;
+    seats[0].submit(loss.shard.transfer(0)).await.unwrap();
+    until_settled(&seats, 1).await;
+    let certified = seats[0].certified().await;
+    let last = seats[0].certificate(certified).await;
+    stop_all(seats).await;
+
+    let alone = loss.shard.start(0).await;
+    until("its certificates are back", || async {
+        alone.certified().await >= certified
+    })
+    .await;
+    assert_eq!(alone.certificate(certified).await, last);
+    stop_all(vec![alone]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_is_left_has_its_certificates_after_it_was_killed() {
+    let loss = Loss::new(210, RulesNumber::NEWEST);
+    let (log, tables) = (MemoryDisk::new(), MemoryDisk::new());
+    let left = loss.shard.start_on_disks(0, log.clone(), tables.clone());
+    let left = [left.await.unwrap()];
+    let others = vec![loss.shard.start(1).await, loss.shard.start(2).await];
+    left[0].submit(loss.shard.transfer(0)).await.unwrap();
+    until_settled(&left, 1).await;
+    stop_all(others).await;
+    let certified = left[0].certified().await;
+
+    // Copies of its disks are what a kill at that moment would leave.
+    until("a start has the certificates", || async {
+        let place = loss.copy(&[0]);
+        let config = loss.shard.lone_config(0, place.path().join("0"));
+        let (secrets, how) = (loss.shard.secrets(0), StartOptions::default());
+        let tables = tables.copy();
+        let node = Node::start_on(config, secrets, log.copy(), Some(tables), how);
+        let again = Seat::new(node.await.unwrap());
+        tokio::time::sleep(Duration::from_millis(300)).await;
+        let has_them = again.certified().await >= certified;
+        stop_all(vec![again]).await;
+        has_them
+    })
+    .await;
+    stop_all(left.into()).await;
+}
+
+/// The log of the member that is behind goes on above the end of its term, with commits that are void.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shard_that_is_lost_at_a_turn_goes_on_just_below_it_or_just_above() {
+    let loss = Loss::new(200, RulesNumber::FIRST);
+    let end = loss.turn(&[1]).await;
+    let mut seats = Vec::new();
+    for index in [0, 2, 3] {
+        seats.push(loss.shard.start(index).await);
+    }
+    until("the second term has begun", || async {
+        seats[0].certified().await > end
+    })
+    .await;
+    let below = loss.term(seats[0].header(end - 1).await);
+    let above = loss.term(seats[0].header(end + 1).await);
+    stop_all(seats).await;
+
+    // Only the one that is behind can get there.
+    let place = loss.copy(&[1]);
+    let has_it = loss.start(&below, place.path(), 1).await.unwrap();
+    assert_eq!(has_it.certified().await, end - 1);
+    stop_all(vec![has_it]).await;
+
+    // It joins the one that went on.
+    let place = loss.copy(&[0, 1]);
+    stop_all(loss.go_on(&above, place.path()).await).await;
 }

@@ -26,6 +26,8 @@ struct Change {
     identity: Committee,
     /// What the next committee goes on under.
     rules: RulesNumber,
+    /// Its epoch.
+    epoch: Epoch,
 }
 
 impl Change {
@@ -42,6 +44,7 @@ impl Change {
             newcomer,
             identity,
             rules: RulesNumber::FIRST,
+            epoch: Epoch(1),
         }
     }
 
@@ -124,7 +127,7 @@ impl Change {
             rules: self.rules,
             chain: genesis.chain_id(),
             shard: genesis.shard,
-            epoch: Epoch(genesis.epoch.0 + 1),
+            epoch: self.epoch,
             quorum: genesis.quorum,
             members,
             signature: Signature([0; 48]),
@@ -138,11 +141,12 @@ impl Change {
 }
 
 /// Waits for the end of the term.
-async fn ended(mut seat: Seat) {
+pub(super) async fn ended(mut seat: Seat) {
+    let next = Epoch(seat.node.epoch().0 + 1);
     let ended = tokio::time::timeout(PATIENCE, seat.node.wait()).await;
     let ended = ended.expect("the term ends");
     assert!(
-        matches!(ended, Some(NodeError::TermOver { epoch: Epoch(1) })),
+        matches!(ended, Some(NodeError::TermOver { epoch }) if epoch == next),
         "{ended:?}"
     );
     let _ = seat.node.shutdown().await;
@@ -411,4 +415,32 @@ async fn who_does_not_know_the_next_rules_stops_before_them_and_goes_on_upgraded
         sitting[0].header(height + 1).await
     );
     stop_all(sitting).await;
+}
+
+/// Its tables have the state where the second term begins, and its log tells of the first.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_never_began_a_term_joins_the_one_after_it() {
+    let mut change = Change::new(180, Execution::Ledger);
+    let members = change.committee.genesis.members.clone();
+    let mut seats = change.start_all().await;
+    for epoch in 1..=2 {
+        change.epoch = Epoch(epoch);
+        let next = change.signed(members.clone()).to_bytes();
+        seats[0].submit(next).await.unwrap();
+        let ends: Vec<_> = seats.drain(..).map(ended).map(tokio::spawn).collect();
+        for end in ends {
+            end.await.unwrap();
+        }
+        for index in 0..CHANGED {
+            seats.push(change.start(index).await.unwrap());
+        }
+    }
+    let term = |index| change.committee.data_dir(index).join("term");
+    std::fs::copy(term(0), term(CHANGED)).unwrap();
+    seats.push(change.start(CHANGED).await.unwrap());
+    assert_eq!(seats[3].node.epoch(), Epoch(2));
+    seats[3].submit(change.committee.transfer(0)).await.unwrap();
+    // Two named committees.
+    until_settled(&seats, 3).await;
+    stop_all(seats).await;
 }
