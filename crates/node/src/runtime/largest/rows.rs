@@ -23,7 +23,7 @@ use super::super::{term, waiting};
 use super::values;
 
 /// Tables, and keys of single rows, whose values have one length or are lists of such.
-const OF_ONE_LENGTH: [&str; 14] = [
+const OF_ONE_LENGTH: [&str; 15] = [
     "below",
     "blocks",
     "dropped",
@@ -35,6 +35,7 @@ const OF_ONE_LENGTH: [&str; 14] = [
     "pruned",
     "randomness",
     "receipts",
+    "recent_certificates",
     "round",
     "segment",
     "store",
