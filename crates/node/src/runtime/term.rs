@@ -158,23 +158,21 @@ pub(crate) fn seats(committee: &Committee, secrets: &Secrets) -> bool {
     })
 }
 
-/// The committee that the log tells of, as long as no later term is entered.
-fn sat_before(tables: &Tables, genesis: &Genesis) -> Result<Committee, NodeError> {
-    match recorded(tables)? {
-        Some(term) => Ok(term.committee),
-        None => genesis
-            .committee()
-            .map_err(|error| GenesisError::from(error).into()),
-    }
+/// The committee that the log tells of. None if the term of the tables never began here: the log is of the one before, and is done with.
+fn sat_before(tables: &Tables, genesis: &Genesis) -> Result<Option<Committee>, NodeError> {
+    let Some(Term { committee, .. }) = recorded(tables)? else {
+        return Ok(Some(genesis.committee().map_err(GenesisError::from)?));
+    };
+    Ok((entered(tables)? == Some(committee.epoch())).then_some(committee))
 }
 
-/// Which member wrote the log, if the tables are not those of a validator that was no member yet.
+/// Which member wrote the log, if its blocks may have anything to give back.
 pub(crate) fn writer_of_log(
     tables: &Tables,
     genesis: &Genesis,
     identity: &IdentityKey,
 ) -> Result<Option<ValidatorIndex>, NodeError> {
-    Ok(sat_before(tables, genesis)?.index_of(identity))
+    Ok(sat_before(tables, genesis)?.and_then(|committee| committee.index_of(identity)))
 }
 
 /// When a term began in a store.

@@ -17,7 +17,7 @@ use super::super::archive::{Archive, ArchiveBatch, put_certificate};
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
 use super::super::{recovery, waiting};
-use super::{entered, record, recorded, sat_before};
+use super::{record, sat_before};
 
 /// Everything up to the commit that a term begins after. The ledger stands there.
 pub(crate) fn last_batch(archive: &Archive, term: &Term) -> Result<ArchiveBatch, NodeError> {
@@ -39,15 +39,13 @@ pub(crate) fn reach(
     tables: &Arc<Tables>,
     wal: &Wal<AnyDisk>,
 ) -> Result<bool, NodeError> {
-    let committee = sat_before(tables, genesis)?;
+    let Some(committee) = sat_before(tables, genesis)? else {
+        return Ok(false);
+    };
     let follows = committee.epoch().0 + 1 == term.committee.epoch().0 || term.is_refounded();
     let Some(me) = committee.index_of(identity).filter(|_| follows) else {
         return Ok(false);
     };
-    if recorded(tables)?.is_some() && entered(tables)? != Some(committee.epoch()) {
-        // That term never began here: the log is of the one before.
-        return Ok(false);
-    }
     let restored = Archive::restore(tables)?;
     let ledger = recovery::ledger(genesis, &restored, tables)?;
     let archive = Archive::new(
