@@ -122,6 +122,15 @@ impl Pool {
         }
     }
 
+    /// Puts transactions back as [`Self::restore`] does, but behind those that wait. All count as put back then.
+    pub fn restore_behind(&mut self, now: Timestamp, transactions: Vec<Bytes>) {
+        for transaction in transactions {
+            self.bytes += transaction.len();
+            self.queue.push_back((now, transaction));
+            self.restored = self.queue.len();
+        }
+    }
+
     /// Takes the payload of one block.
     pub fn take(&mut self) -> Taken {
         let bytes_max = self.limits.block_bytes_max.min(PAYLOAD_BYTES_MAX as usize);
@@ -187,6 +196,22 @@ mod tests {
             transactions_max,
             block_bytes_max,
         }
+    }
+
+    #[test]
+    fn what_is_put_back_behind_keeps_its_order_and_passes_for_admitted_in_no_block() {
+        let mut pool = Pool::new(limits(2, 2, 1));
+        pool.push(Timestamp(1), vec![0].into()).unwrap();
+        pool.restore_behind(Timestamp(2), vec![vec![1].into(), vec![2].into()]);
+        assert_eq!((pool.len(), pool.bytes()), (3, 3));
+        for byte in 0..3 {
+            let taken = pool.take();
+            assert_eq!(taken.transactions, [vec![byte]]);
+            assert!(taken.restored);
+        }
+        pool.push(Timestamp(3), vec![3].into()).unwrap();
+        pool.restore_behind(Timestamp(3), Vec::new());
+        assert!(!pool.take().restored);
     }
 
     #[test]

@@ -165,7 +165,8 @@ impl Shared {
             if may_follow {
                 // What is said of committees follows on nothing.
                 left.retain(|bytes| !NextCommittee::is_meant(bytes));
-                refused -= shared.push(left).into_iter().flatten().count();
+                refused -= left.len();
+                shared.pass_on(left);
             }
             tracing::info!(
                 transactions = all,
@@ -177,6 +178,18 @@ impl Shared {
         if let Ok(Err(error)) = submitted.await {
             self.fail(error);
         }
+    }
+
+    /// Queues what admission has refused, so that execution verifies it like another member's.
+    fn pass_on(&self, transactions: Vec<Bytes>) {
+        if transactions.is_empty() {
+            return;
+        }
+        self.pool
+            .lock()
+            .expect("no thread panics while it holds the pool")
+            .restore_behind(self.now(), transactions);
+        self.payload_waiting();
     }
 
     /// Submits transactions, and gives those that are refused.

@@ -113,7 +113,7 @@ fn changed(committee: &Committee, name: &str, change: impl FnOnce(&mut Batch, &T
 }
 
 /// The tables in the first member's data directory, or in a copy of it.
-fn tables_in(committee: &Committee, data: &Path) -> Tables {
+pub(super) fn tables_in(committee: &Committee, data: &Path) -> Tables {
     let random = std::fs::read(data.join("store-id")).unwrap();
     let id = Blake3::new(DomainTag::Store)
         .chain(committee.chain())

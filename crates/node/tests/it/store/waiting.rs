@@ -4,9 +4,11 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use quorate_node::NodeError;
+use quorate_store::tables::{Batch, Table};
 use quorate_types::Execution;
 
 use super::committee::{Committee, stop_all, until, until_settled};
+use super::database::tables_in;
 
 /// More transfers than wait while blocks are made.
 const WAITING: u64 = 40;
@@ -71,6 +73,37 @@ async fn what_follows_on_blocks_that_are_not_ordered_yet_is_there_after_a_restar
         .submit(committee.transfer(sent.get()))
         .await
         .unwrap();
+    stop_all(members).await;
+}
+
+/// A validator does not verify again what it admitted. It must not take for admitted what goes on though admission refused it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_goes_on_without_admission_is_verified_when_it_is_executed() {
+    let committee = Committee::executing(63, Execution::Ledger);
+    let members = committee.start_all().await;
+    members[0].submit(committee.transfer(0)).await.unwrap();
+    until_settled(&members, 1).await;
+    stop_all(members).await;
+    let mut forged = committee.transfer(1).to_vec();
+    let in_signature = forged.len() - 32;
+    forged[in_signature] ^= 1;
+    let mut batch = Batch::new();
+    batch.put(Table("waiting"), [0; 8], forged);
+    let tables = tables_in(&committee, &committee.data_dir(0));
+    tables.commit(&batch).unwrap();
+    drop(tables);
+
+    let members = committee.start_all().await;
+    until_settled(&members, 2).await;
+    let height = members[1].certified().await;
+    until("it has that height", || async {
+        members[0].certified().await >= height
+    })
+    .await;
+    let header = members[1].header(height).await;
+    assert_eq!(members[0].header(height).await, header);
+    // The forgery has used no number.
+    members[0].submit(committee.transfer(2)).await.unwrap_err();
     stop_all(members).await;
 }
 
