@@ -1,6 +1,7 @@
 //! `quorate devnet`: committees of separate processes on this machine, under load and under suspicion.
 
 mod args;
+mod chain;
 mod committee;
 mod directory;
 mod epochs;

@@ -19,6 +19,7 @@ mod feeder;
 mod handover;
 mod kill;
 mod liar;
+mod market;
 mod operator;
 mod pair;
 mod paying;

@@ -25,6 +25,7 @@ use quorate_types::{
 };
 use tokio::time::Instant;
 
+use super::chain::Chain;
 use crate::layout::shards::MARKET_SEED;
 use crate::layout::{ASSET, FUNDS, Network};
 
@@ -59,6 +60,11 @@ impl<'a> Floor<'a> {
             priced: Instant::now(),
         };
         let genesis = &network.genesis;
+        let trust = Trust::from_genesis(genesis, "the devnet's genesis".into())?;
+        Chain::follow(&trust, floor.client.clone())
+            .await?
+            .until_it_has_a_time()
+            .await?;
         let listing = Listing {
             chain: genesis.chain_id(),
             shard: genesis.shard,

@@ -1,6 +1,5 @@
 //! `quorate devnet --market`: a committee runs a market of derivatives, whose oracle's price crashes by 30 % half way.
 
-mod chain;
 mod driver;
 mod proofs;
 pub(crate) mod visits;
@@ -24,6 +23,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::args::DevnetArgs;
+use super::chain::Chain;
 use super::directory::Directory;
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::{Compared, compare};
@@ -33,7 +33,6 @@ use crate::settle::plot::svg as picture;
 use crate::settle::shown::{Summary, Written};
 use crate::settle::watch::Watch;
 
-use chain::Chain;
 use driver::Driver;
 
 /// How long the market goes on if nobody says.
@@ -130,7 +129,7 @@ async fn attend(
     }
     let mut chain = Chain::follow(&trust, clients[0].clone()).await?;
     let recorder = Recorder::new(Market::genesis(&network.genesis).or_fail(Kind::Other)?);
-    let first = chain.until(0).await?;
+    let first = chain.until_it_has_a_time().await?;
     let start_ms = first
         .last()
         .map_or(0, |header| header.header().timestamp_ms);

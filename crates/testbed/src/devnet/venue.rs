@@ -30,6 +30,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep};
 
 use super::args::DevnetArgs;
+use super::chain::Chain;
 use super::directory::Directory;
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::{Compared, compare};
@@ -158,6 +159,10 @@ async fn attend(
     for member in committee.members() {
         clients.push(Client::connect(&member.public).await?);
     }
+    Chain::follow(&trust, clients[0].clone())
+        .await?
+        .until_it_has_a_time()
+        .await?;
     let new = || IdentitySecret::generate(&mut random::generator());
     let (owner, guest) = (new(), new());
     let traders = [Role::Maker, Role::Maker, Role::Taker, Role::Taker].map(|role| (role, new()));

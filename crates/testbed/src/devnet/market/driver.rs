@@ -20,7 +20,7 @@ use quorate_types::{Decode, Encode, Hash32, Height, MerkleProof, Outcome, Receip
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::chain::Chain;
+use crate::devnet::chain::Chain;
 use crate::settle::watch::Watch;
 
 /// Most operations between two looks at the market.
@@ -114,7 +114,7 @@ impl<'a> Driver<'a> {
         let client = self.clients[self.steps % self.clients.len()].clone();
         self.steps += 1;
         let accepted = self.submit(&client, operations).await?;
-        let headers = self.chain.until(self.accepted).await?;
+        let headers = self.chain.until_ordered(self.accepted).await?;
         let mut ordered = outcomes(&client, accepted, &headers).await?;
         for header in headers {
             let operations = ordered.remove(&header.header().height);

@@ -10,11 +10,11 @@ use quorate_light::VerifiedHeader;
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::ledger::v1::subscribe_finality_response::Event;
 use quorate_rpc::ledger::v1::{SubscribeFinalityRequest, SubscribeFinalityResponse};
-use quorate_types::{Certificate, Decode, Encode, HeaderHash};
+use quorate_types::{Certificate, Decode, Encode, Header, HeaderHash};
 use tokio::time::{Instant, timeout_at};
 use tonic::Streaming;
 
-/// How long what was accepted may take to be certified.
+/// How long what is waited for may take to be certified.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Follows one validator's certificates from height 1 on.
@@ -43,18 +43,32 @@ impl<'a> Chain<'a> {
         })
     }
 
-    /// Waits until `transactions` were ordered since genesis, and gives all headers since the last call, ascending, at least
-    /// one. The last one's certificate is verified, and the others are its ancestors.
-    pub(super) async fn until(
+    /// Waits until the chain has a time. Its first height has none (AG9), and there every price is from the future.
+    pub(super) async fn until_it_has_a_time(&mut self) -> Result<Vec<VerifiedHeader>, Failure> {
+        self.until(|header| header.timestamp_ms > 0).await
+    }
+
+    /// Waits until `transactions` were ordered since genesis.
+    pub(super) async fn until_ordered(
         &mut self,
         transactions: u64,
+    ) -> Result<Vec<VerifiedHeader>, Failure> {
+        self.until(|header| header.transactions_total >= transactions)
+            .await
+    }
+
+    /// Gives all headers since the last call, ascending, up to the first that `is_wanted`. Its certificate is verified, and the others
+    /// are its ancestors.
+    async fn until(
+        &mut self,
+        is_wanted: impl Fn(&Header) -> bool,
     ) -> Result<Vec<VerifiedHeader>, Failure> {
         let end = Instant::now() + PATIENCE;
         let mut below = Vec::new();
         let newest = loop {
             let bytes = self.next(end).await?;
             let certificate = Certificate::from_bytes(&bytes).or_fail(Kind::Unverified)?;
-            if certificate.header.transactions_total >= transactions {
+            if is_wanted(&certificate.header) {
                 break bytes;
             }
             below.push(certificate.header.to_bytes());
@@ -87,7 +101,7 @@ impl<'a> Chain<'a> {
         loop {
             let answer = timeout_at(end, self.certificates.message()).await;
             let answer = answer
-                .context("what was accepted is not certified in time")
+                .context("the chain does not certify in time")
                 .or_fail(Kind::NothingCommitted)?
                 .map_err(|status| self.client.refused(&status))?
                 .ok_or_else(|| self.client.incomplete("next certificate"))?;

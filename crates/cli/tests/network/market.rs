@@ -1,0 +1,31 @@
+//! `quorate devnet --market`: a synthetic market that validators run.
+
+use std::process::{Output, Stdio};
+
+use serde_json::Value;
+
+use crate::committee::quorate;
+
+fn run(arguments: &[&str]) -> Output {
+    let mut command = quorate(arguments);
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.output().unwrap()
+}
+
+#[test]
+fn a_market_goes_through_its_prices_and_is_the_same_as_its_copy() {
+    let directory = tempfile::tempdir().unwrap();
+    let log = directory.path().join("market.log");
+    let log = log.to_str().unwrap();
+    let ran = run(&["devnet", "--market", "--seconds", "12", "--log", log]);
+    let error = String::from_utf8_lossy(&ran.stderr);
+    // Whether somebody is liquidated so soon depends on the machine. That is looked at last, after all is proved and compared.
+    let was_short = ran.status.code() == Some(7) && error.contains("give it more time");
+    assert!(ran.status.success() || was_short, "{error}");
+
+    let replayed = run(&["settle", "replay", log, "--json"]);
+    let market: Value = serde_json::from_slice(&replayed.stdout).unwrap();
+    // A market that takes itself to have begun at time 0 is over at once, and has its last price only.
+    let price = |which: &str| market["price"][which].as_str().unwrap();
+    assert_ne!(price("first"), price("last"), "{market}");
+}
