@@ -21,11 +21,14 @@ class Maker(unittest.TestCase):
         folder = tempfile.TemporaryDirectory(prefix="quorate-maker-")
         self.addCleanup(folder.cleanup)
         net = Path(folder.name) / "net"
-        self.start(str(PROGRAM), "devnet", "--market", "--venue", "--seconds", str(PATIENCE), "--data-dir", str(net))
+        devnet = self.start(str(PROGRAM), "devnet", "--market", "--venue", "--seconds", str(PATIENCE), "--data-dir", str(net))
         end = time.monotonic() + PATIENCE
         venue = net / "venue"
         while not (venue / "log.txt").exists() or "running" not in (venue / "log.txt").read_text():
-            self.assertLess(time.monotonic(), end, "the venue does not run")
+            if devnet.poll() is not None or time.monotonic() > end:
+                devnet.terminate()
+                assert devnet.stdout
+                self.fail(f"the venue does not run:\n{devnet.stdout.read()}")
             time.sleep(0.2)
         found = re.search('listen = "(.*)"', (venue / "venue.toml").read_text())
         assert found
