@@ -10,12 +10,12 @@ use quorate_light::VerifiedHeader;
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::ledger::v1::subscribe_finality_response::Event;
 use quorate_rpc::ledger::v1::{SubscribeFinalityRequest, SubscribeFinalityResponse};
-use quorate_types::{Certificate, Decode, Encode, Header, HeaderHash};
+use quorate_types::{Certificate, Decode, Encode, Header, HeaderHash, Height};
 use tokio::time::{Instant, timeout_at};
 use tonic::Streaming;
 
-/// How long what is waited for may take to be certified.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// How long the chain may take to come to what is waited for.
+pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Follows one validator's certificates from height 1 on.
 pub(super) struct Chain<'a> {
@@ -48,13 +48,12 @@ impl<'a> Chain<'a> {
         self.until(|header| header.timestamp_ms > 0).await
     }
 
-    /// Waits until `transactions` were ordered since genesis.
-    pub(super) async fn until_ordered(
+    /// Waits for a height, or for the next one if that has passed.
+    pub(super) async fn until_height(
         &mut self,
-        transactions: u64,
+        height: Height,
     ) -> Result<Vec<VerifiedHeader>, Failure> {
-        self.until(|header| header.transactions_total >= transactions)
-            .await
+        self.until(|header| header.height >= height).await
     }
 
     /// Gives all headers since the last call, ascending, up to the first that `is_wanted`. Its certificate is verified, and the others

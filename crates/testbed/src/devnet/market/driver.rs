@@ -20,12 +20,12 @@ use quorate_types::{Decode, Encode, Hash32, Height, MerkleProof, Outcome, Receip
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::devnet::chain::Chain;
+use crate::devnet::chain::{Chain, PATIENCE};
 use crate::settle::watch::Watch;
 
 /// Most operations between two looks at the market.
 const STEP: usize = 60;
-/// How long a validator that is behind is given before it is asked again.
+/// How often to ask again what became of an operation.
 const POLL: std::time::Duration = std::time::Duration::from_millis(20);
 
 /// What one height ordered: operations and their receipts, by position.
@@ -114,8 +114,11 @@ impl<'a> Driver<'a> {
         let client = self.clients[self.steps % self.clients.len()].clone();
         self.steps += 1;
         let accepted = self.submit(&client, operations).await?;
-        let headers = self.chain.until_ordered(self.accepted).await?;
-        let mut ordered = outcomes(&client, accepted, &headers).await?;
+        // How many transactions are ordered would not tell how far to follow: validators order their own as well.
+        let executed = executed(&client, accepted).await?;
+        let last = executed.iter().map(|(outcome, _)| outcome.height).max();
+        let headers = self.chain.until_height(Height(last.unwrap_or(0))).await?;
+        let mut ordered = prove(&client, executed, &headers)?;
         for header in headers {
             let operations = ordered.remove(&header.header().height);
             self.follow(header, operations.unwrap_or_default())?;
@@ -207,20 +210,35 @@ fn outcome_of(result: &Result<Applied, RejectCode>) -> Outcome {
     }
 }
 
-/// Receipts of all operations, each proved under one of the headers, in the order of the chain.
-async fn outcomes(
+/// Waits until a validator has executed all operations, and gives what it says became of them.
+async fn executed(
     client: &Client,
     accepted: Vec<(bytes::Bytes, SignedOperation)>,
-    headers: &[VerifiedHeader],
-) -> Result<BTreeMap<Height, Ordered>, Failure> {
+) -> Result<Vec<(TransactionOutcome, SignedOperation)>, Failure> {
+    // The last one is executed last: the others need not be asked for again and again.
+    if let Some((last, _)) = accepted.last() {
+        outcome(client, last.clone()).await?;
+    }
     let mut asked = JoinSet::new();
     for (id, signed) in accepted {
         let client = client.clone();
         asked.spawn(async move { Ok::<_, Failure>((outcome(&client, id).await?, signed)) });
     }
-    let mut ordered: BTreeMap<Height, Ordered> = BTreeMap::new();
+    let mut executed = Vec::new();
     while let Some(answer) = asked.join_next().await {
-        let (outcome, signed) = answer.context("a task panicked")??;
+        executed.push(answer.context("a task panicked")??);
+    }
+    Ok(executed)
+}
+
+/// Receipts of all operations, each proved under one of the headers, in the order of the chain.
+fn prove(
+    client: &Client,
+    executed: Vec<(TransactionOutcome, SignedOperation)>,
+    headers: &[VerifiedHeader],
+) -> Result<BTreeMap<Height, Ordered>, Failure> {
+    let mut ordered: BTreeMap<Height, Ordered> = BTreeMap::new();
+    for (outcome, signed) in executed {
         let header = headers
             .iter()
             .find(|header| header.header().height.0 == outcome.height)
@@ -244,9 +262,9 @@ async fn outcomes(
     Ok(ordered)
 }
 
-/// What became of an operation, from a validator that may still be behind.
+/// What became of an operation, once the validator that accepted it has executed it.
 async fn outcome(client: &Client, id: bytes::Bytes) -> Result<TransactionOutcome, Failure> {
-    let end = Instant::now() + DEADLINE;
+    let end = Instant::now() + PATIENCE;
     loop {
         let transaction_id = id.clone();
         let request = within(GetOutcomeRequest { transaction_id }, DEADLINE);
@@ -257,7 +275,11 @@ async fn outcome(client: &Client, id: bytes::Bytes) -> Result<TransactionOutcome
         match answer.status {
             Some(Status::Outcome(outcome)) => return Ok(outcome),
             Some(Status::Pending(_)) if Instant::now() < end => tokio::time::sleep(POLL).await,
-            _ => return Err(client.incomplete("outcome of an operation that is certified")),
+            Some(Status::Pending(_)) => {
+                let error = anyhow!("what was accepted is not executed in time");
+                return Err(Failure::new(Kind::NothingCommitted, error));
+            }
+            None => return Err(client.incomplete("outcome of an operation")),
         }
     }
 }
