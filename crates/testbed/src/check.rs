@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use accounts::{Conservation, prove_accounts};
 
-use crate::layout::{ASSET, Network};
+use crate::layout::{ASSET, LOAD_LANE, Network};
 use crate::process::Member;
 use crate::scrape::{Scraper, as_count};
 use crate::watch::{CERTIFICATE_LATENCY, CERTIFIED, HEIGHT, ROUND, TRANSACTIONS};
@@ -86,7 +86,7 @@ pub(crate) async fn run(
     // First, since validators keep the state of recent heights only.
     let last = clients.last().context("a committee has members")?;
     let own_lanes: &[u16] = if loaded {
-        &[0, RECEIPT_LANE]
+        &[LOAD_LANE, RECEIPT_LANE]
     } else {
         &[RECEIPT_LANE]
     };

@@ -33,7 +33,9 @@ pub(crate) const ASSET: AssetId = AssetId(0);
 pub(crate) const FUNDS: u128 = 1_000_000_000_000;
 /// How many of the funded accounts get a key store, for commands to play with.
 const ACCOUNT_KEYSTORES: usize = 4;
-/// Lane of transfers to other shards; those within one use lane 0.
+/// Lane of the load's transfers within a shard.
+pub(crate) const LOAD_LANE: u16 = 0;
+/// Lane of transfers to other shards.
 const SEND_LANE: u16 = 1;
 /// Seconds between two rounds of randomness.
 const PERIOD: u32 = 1;
@@ -252,7 +254,7 @@ impl Network {
         let mut payers: Vec<Vec<Payer>> = endpoints.iter().map(|_| Vec::new()).collect();
         for (index, owner) in self.accounts.iter().enumerate() {
             let to = self.account((index + 1) % count);
-            let payer = Payer::new(domain, Arc::clone(owner), to, 0);
+            let payer = Payer::new(domain, Arc::clone(owner), to, LOAD_LANE);
             payers[index % endpoints.len()].push(payer);
         }
         endpoints

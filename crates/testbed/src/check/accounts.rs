@@ -1,15 +1,22 @@
 //! What accounts hold, with proof.
 
+use std::time::Duration;
+
 use anyhow::anyhow;
 use bytes::Bytes;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
+use quorate_console::output::grouped;
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
 use quorate_types::{Account, AccountId, Height};
 use serde::Serialize;
+use tokio::time::Instant;
 
-use crate::layout::{ASSET, Network};
+use crate::layout::{ASSET, LOAD_LANE, Network};
+
+/// How often to look again whether transfers were executed.
+const POLL: Duration = Duration::from_millis(100);
 
 /// Balances and fees, and what genesis handed out, in atoms.
 #[derive(Serialize)]
@@ -77,6 +84,36 @@ pub(super) async fn prove_accounts(
         sums.fees += used * network.genesis.transfer_fee;
     }
     Ok(sums)
+}
+
+/// Demands that the load's `accepted` transfers were executed, by the sequence numbers that its accounts prove. A count of what was
+/// ordered does not show that: validators order their own transactions as well. Waits as long as any is executed within `most`.
+pub(crate) async fn require_executed(
+    network: &Network,
+    client: &Client,
+    trust: &Trust,
+    (accepted, most): (u64, Duration),
+) -> Result<(), Failure> {
+    let (mut end, mut seen) = (Instant::now() + most, 0);
+    while seen < accepted {
+        let height = client.info().await?.head_height.unwrap_or_default();
+        let mut accounts = Accounts::new(client, trust, Height(height));
+        let mut executed = 0;
+        for index in 0..network.accounts.len() {
+            let account = accounts.prove(&network.account(index)).await?;
+            executed += account.lanes.get(&LOAD_LANE).copied().unwrap_or(0);
+        }
+        if executed > seen {
+            (seen, end) = (executed, Instant::now() + most);
+        } else if Instant::now() > end {
+            let (accepted, executed) = (grouped(accepted), grouped(executed));
+            let error = anyhow!("{accepted} transfers were accepted, and {executed} executed");
+            return Err(Failure::new(Kind::NothingCommitted, error));
+        } else {
+            tokio::time::sleep(POLL).await;
+        }
+    }
+    Ok(())
 }
 
 /// Accounts at one height, each proved; the height's certificate is verified once.

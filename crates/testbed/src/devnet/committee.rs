@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::{self, grouped};
 use quorate_console::tell;
@@ -16,6 +17,7 @@ use super::args::DevnetArgs;
 use super::directory::Directory;
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
+use crate::check::accounts::require_executed;
 use crate::check::{self, Checked, by_genesis};
 use crate::layout::Network;
 use crate::process::Committee;
@@ -133,6 +135,9 @@ async fn attend(
         return Err(Failure::new(Kind::NothingCommitted, error));
     }
     let trust = by_genesis(network)?;
+    let client = Client::connect(&committee.members()[0].public).await?;
+    let executed = require_executed(network, &client, &trust, (tally.accepted, DRAIN));
+    telling("counting the transfers that were executed", executed).await?;
     let checked = check::run(network, committee.members(), &trust, args.load > 0);
     let checked = telling("checking what the validators say", checked).await?;
     Ok((tally, seconds, checked))
