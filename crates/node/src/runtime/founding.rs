@@ -271,7 +271,8 @@ impl Shared {
         next.is_none_or(|next| next.hash() != key.committee)
     }
 
-    /// Goes over to that committee, if the record names it and the shard's last height is here. Others join whoever has that. Whether it does.
+    /// Ends the term for that committee, if the record names it and the shard's last height is here. Others join whoever can still get to
+    /// the state of that height. Whether it ends.
     #[inline]
     pub(super) fn give_way(
         &self,
@@ -296,9 +297,6 @@ impl Shared {
         };
         if !term.is_refounded() || term.verify(&Root::of(&self.genesis)).is_err() {
             return Ok(false);
-        }
-        if self.archive.checkpoint() > last {
-            return Err(NodeError::Void { last });
         }
         let (epoch, certified) = (term.committee.epoch(), self.archive.certified());
         tracing::warn!(

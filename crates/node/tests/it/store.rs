@@ -1,5 +1,6 @@
 //! Whole validators on good and on bad stores: what they find again, and what they refuse and how they say so.
 
+mod beacon;
 mod committee;
 mod damage;
 mod database;

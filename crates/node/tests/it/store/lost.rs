@@ -16,6 +16,7 @@ use quorate_types::{
 use quorate_validator::CHECKPOINT_HEIGHTS;
 use tempfile::TempDir;
 
+use super::beacon::{Beacon, Word};
 use super::committee::{Committee, PATIENCE, Seat, copy_directory, stop_all, until, until_settled};
 use super::terms::ended;
 
@@ -89,10 +90,10 @@ impl Loss {
         exported.unwrap().state_height.unwrap().0
     }
 
-    /// What the beacon says: the same members go on above this header, with the fresh key.
-    fn term(&self, last: Header) -> Term {
+    /// What the beacon says: the members of `heirs` go on above this header, with the fresh key.
+    fn word(&self, last: &Header, heirs: &Committee) -> Word {
         let (genesis, fresh) = (&self.shard.genesis, &self.fresh.genesis);
-        let members = genesis.members.iter().zip(&fresh.members);
+        let members = heirs.genesis.members.iter().zip(&fresh.members);
         let members = members.map(|(old, new)| Member {
             identity: old.identity,
             share_key: new.share_key,
@@ -127,12 +128,30 @@ impl Loss {
             epoch_record: record.hash(),
             ..last.clone()
         };
-        Term {
+        Word {
+            record,
+            certificate: certify(&self.beacon, naming),
             committee,
+        }
+    }
+
+    /// The term in which the same members go on above this header.
+    fn term(&self, last: Header) -> Term {
+        let word = self.word(&last, &self.shard);
+        Term {
+            committee: word.committee,
             certificate: certify(&self.shard, last),
-            vouched: EpochProof::new(&record, &certify(&self.beacon, naming), SHARD),
+            vouched: EpochProof::new(&word.record, &word.certificate, SHARD),
             vouched_before: None,
         }
+    }
+
+    /// Runs a member of the lost committee below `place`, which hears this of the beacon.
+    async fn hearing(&self, word: Word, place: &Path, index: u16) -> (Seat, Beacon) {
+        let beacon = Beacon::saying(word);
+        let config = self.shard.lone_config(index, place.join(index.to_string()));
+        let seat = self.shard.start_with(beacon.known_to(config), index).await;
+        (seat, beacon)
     }
 
     /// Starts a member of a term below `place`, with what it has there.
@@ -220,6 +239,26 @@ impl Loss {
 fn certify(by: &Committee, header: Header) -> Certificate {
     let signature = by.sign(&header.hash().signing_bytes());
     Certificate { header, signature }
+}
+
+/// The highest height of which a validator without peers has a certificate.
+async fn last_height(alone: &Seat) -> u64 {
+    until("its certificates are back", || async {
+        alone.certified().await > 0
+    })
+    .await;
+    alone.certified().await
+}
+
+/// Requires that a validator ends by itself, to start again with those who go on.
+async fn ends_its_term(mut seat: Seat) {
+    let ended = tokio::time::timeout(PATIENCE, seat.node.wait()).await;
+    let ended = ended.expect("the term ends");
+    assert!(
+        matches!(ended, Some(NodeError::TermOver { epoch: EPOCH })),
+        "{ended:?}"
+    );
+    let _ = seat.node.shutdown().await;
 }
 
 /// A checkpoint knows where the lost committee's agreement stood. That counts for nothing, also if the last height is the checkpoint's own.
@@ -351,4 +390,85 @@ async fn a_shard_that_is_lost_at_a_turn_goes_on_just_below_it_or_just_above() {
     // It joins the one that went on.
     let place = loss.copy(&[0, 1]);
     stop_all(loss.go_on(&above, place.path()).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_runs_gives_way_to_the_beacons_word_and_to_no_other() {
+    let loss = Loss::new(230, RulesNumber::NEWEST);
+    let seats = loss.shard.start_all().await;
+    seats[0].submit(loss.shard.transfer(0)).await.unwrap();
+    until_settled(&seats, 1).await;
+    stop_all(seats).await;
+    let alone = loss.shard.start(0).await;
+    let last = alone.header(last_height(&alone).await).await;
+    stop_all(vec![alone]).await;
+    let word = loss.word(&last, &loss.shard);
+
+    let forged = Word {
+        certificate: certify(&loss.fresh, word.certificate.header.clone()),
+        ..word.clone()
+    };
+    let unnamed = Word {
+        committee: loss.word(&last, &loss.fresh).committee,
+        ..word.clone()
+    };
+    let loss = &loss;
+    let stays = |lie| async move {
+        let place = loss.copy(&[0]);
+        let (seat, beacon) = loss.hearing(lie, place.path(), 0).await;
+        beacon.until_passed_over().await;
+        assert!(!place.path().join("0/term").exists());
+        stop_all(vec![seat]).await;
+    };
+    tokio::join!(stays(forged), stays(unnamed));
+
+    let place = loss.copy(&[0]);
+    ends_its_term(loss.hearing(word, place.path(), 0).await.0).await;
+    let written = std::fs::read(place.path().join("0/term")).unwrap();
+    let term = Term::from_bytes(&written).unwrap();
+    assert_eq!(term.certificate.header, last);
+    let seats = loss.go_on(&term, place.path()).await;
+    until_settled(&seats, 1).await;
+    stop_all(seats).await;
+}
+
+/// It has a successor in mind, which will never sit.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_has_executed_the_last_commit_of_its_term_gives_way_too() {
+    let loss = Loss::new(240, RulesNumber::FIRST);
+    let end = loss.turn(&[1]).await;
+    let alone = loss.shard.start(1).await;
+    assert_eq!(alone.status().await.executed_height(), end);
+    let last = alone.header(last_height(&alone).await).await;
+    assert!(last.height.0 < end);
+    stop_all(vec![alone]).await;
+
+    let place = loss.copy(&[1]);
+    let word = loss.word(&last, &loss.shard);
+    ends_its_term(loss.hearing(word, place.path(), 1).await.0).await;
+}
+
+/// With others like it, it would go on certifying payments that count nowhere.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_runs_with_a_later_state_ends_for_good() {
+    let loss = Loss::new(250, RulesNumber::NEWEST);
+    loss.run().await;
+    let below = loss.checkpoint() - 1;
+    let alone = loss.shard.start(0).await;
+    let last = alone.header(below).await;
+    stop_all(vec![alone]).await;
+
+    let place = loss.copy(&[0]);
+    let word = loss.word(&last, &loss.shard);
+    ends_its_term(loss.hearing(word, place.path(), 0).await.0).await;
+
+    // No beacon tells it again.
+    let config = loss.shard.lone_config(0, place.path().join("0"));
+    let secrets = Secrets {
+        share: loss.fresh.secrets(0).share,
+        ..loss.shard.secrets(0)
+    };
+    let again = tokio::time::timeout(PATIENCE, Node::start(config, secrets)).await;
+    let again = again.expect("it waits for nobody").err();
+    assert!(matches!(again, Some(NodeError::Void { .. })), "{again:?}");
 }

@@ -1,0 +1,101 @@
+//! A validator of a beacon that has one thing to say: who goes on in a shard.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use quorate_files::config::{Config, ShardEndpoints};
+use quorate_ledger::duties::record::piece;
+use quorate_rpc::beacon::v1::beacon_service_server::{BeaconService, BeaconServiceServer};
+use quorate_rpc::beacon::v1::{
+    GetBeaconRequest, GetBeaconResponse, GetDrawnSeatsRequest, GetDrawnSeatsResponse,
+    GetPieceRequest, GetPieceResponse, GetStopRequest, GetStopResponse,
+};
+use quorate_types::{Certificate, Committee, Encode, EpochRecord, ShardId};
+use tonic::transport::Server;
+use tonic::transport::server::TcpIncoming;
+use tonic::{Request, Response, Status};
+
+use super::committee::until;
+
+/// A record, the certificate that names it, and the committee that it names.
+#[derive(Clone)]
+pub(super) struct Word {
+    pub(super) record: EpochRecord,
+    pub(super) certificate: Certificate,
+    pub(super) committee: Committee,
+}
+
+/// Runs as long as the test.
+pub(super) struct Beacon {
+    address: SocketAddr,
+    asked: Arc<AtomicU64>,
+}
+
+impl Beacon {
+    pub(super) fn saying(word: Word) -> Self {
+        let incoming = TcpIncoming::bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
+        let beacon = Self {
+            address: incoming.local_addr().unwrap(),
+            asked: Arc::default(),
+        };
+        let asked = Arc::clone(&beacon.asked);
+        let service = BeaconServiceServer::new(Service { word, asked });
+        let server = Server::builder().add_service(service);
+        tokio::spawn(server.serve_with_incoming(incoming));
+        beacon
+    }
+
+    /// The same configuration, which knows where this beacon is.
+    pub(super) fn known_to(&self, config: Config) -> Config {
+        let shards = vec![ShardEndpoints {
+            shard: ShardId::BEACON.0,
+            endpoints: vec![format!("http://{}", self.address)],
+        }];
+        Config { shards, ..config }
+    }
+
+    /// Waits until a validator has heard the word, and has gone on to ask again.
+    pub(super) async fn until_passed_over(&self) {
+        until("the beacon is asked again", || async {
+            self.asked.load(Ordering::Relaxed) >= 2
+        })
+        .await;
+    }
+}
+
+struct Service {
+    word: Word,
+    asked: Arc<AtomicU64>,
+}
+
+type Answer<T> = Result<Response<T>, Status>;
+
+#[tonic::async_trait]
+impl BeaconService for Service {
+    async fn get_beacon(&self, _: Request<GetBeaconRequest>) -> Answer<GetBeaconResponse> {
+        self.asked.fetch_add(1, Ordering::Relaxed);
+        Ok(Response::new(GetBeaconResponse {
+            record: self.word.record.to_bytes().into(),
+            certificate: Some((&self.word.certificate).into()),
+            ..GetBeaconResponse::default()
+        }))
+    }
+
+    async fn get_piece(&self, request: Request<GetPieceRequest>) -> Answer<GetPieceResponse> {
+        assert_eq!(request.into_inner().number, piece::SUCCESSOR);
+        let piece = self.word.committee.to_bytes().into();
+        Ok(Response::new(GetPieceResponse { piece }))
+    }
+
+    async fn get_drawn_seats(
+        &self,
+        _: Request<GetDrawnSeatsRequest>,
+    ) -> Answer<GetDrawnSeatsResponse> {
+        Err(Status::unavailable("nobody is drawn"))
+    }
+
+    async fn get_stop(&self, _: Request<GetStopRequest>) -> Answer<GetStopResponse> {
+        Ok(Response::new(GetStopResponse::default()))
+    }
+}
