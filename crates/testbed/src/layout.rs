@@ -36,7 +36,7 @@ const ACCOUNT_KEYSTORES: usize = 4;
 /// Lane of the load's transfers within a shard.
 pub(crate) const LOAD_LANE: u16 = 0;
 /// Lane of transfers to other shards.
-const SEND_LANE: u16 = 1;
+pub(crate) const SEND_LANE: u16 = 1;
 /// Seconds between two rounds of randomness.
 const PERIOD: u32 = 1;
 

@@ -13,7 +13,7 @@ use quorate_types::{Account, AccountId, Height};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::layout::{ASSET, LOAD_LANE, Network};
+use crate::layout::{ASSET, Network};
 
 /// How often to look again whether transfers were executed.
 const POLL: Duration = Duration::from_millis(100);
@@ -86,13 +86,14 @@ pub(super) async fn prove_accounts(
     Ok(sums)
 }
 
-/// Demands that the load's `accepted` transfers were executed, by the sequence numbers that its accounts prove. A count of what was
-/// ordered does not show that: validators order their own transactions as well. Waits as long as any is executed within `most`.
+/// Demands that the `accepted` transfers of a load's lane were executed, by the sequence numbers that its accounts prove. A count of what
+/// was ordered does not show that: validators order their own transactions as well. Waits as long as any is executed within `most`.
 pub(crate) async fn require_executed(
     network: &Network,
     client: &Client,
     trust: &Trust,
-    (accepted, most): (u64, Duration),
+    (lane, accepted): (u16, u64),
+    most: Duration,
 ) -> Result<(), Failure> {
     let (mut end, mut seen) = (Instant::now() + most, 0);
     while seen < accepted {
@@ -101,13 +102,16 @@ pub(crate) async fn require_executed(
         let mut executed = 0;
         for index in 0..network.accounts.len() {
             let account = accounts.prove(&network.account(index)).await?;
-            executed += account.lanes.get(&LOAD_LANE).copied().unwrap_or(0);
+            executed += account.lanes.get(&lane).copied().unwrap_or(0);
         }
         if executed > seen {
             (seen, end) = (executed, Instant::now() + most);
         } else if Instant::now() > end {
             let (accepted, executed) = (grouped(accepted), grouped(executed));
-            let error = anyhow!("{accepted} transfers were accepted, and {executed} executed");
+            let shard = network.genesis.shard;
+            let error = anyhow!(
+                "shard {shard} accepted {accepted} transfers in lane {lane}, and executed {executed}"
+            );
             return Err(Failure::new(Kind::NothingCommitted, error));
         } else {
             tokio::time::sleep(POLL).await;

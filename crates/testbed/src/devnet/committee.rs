@@ -19,7 +19,7 @@ use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::accounts::require_executed;
 use crate::check::{self, Checked, by_genesis};
-use crate::layout::Network;
+use crate::layout::{LOAD_LANE, Network};
 use crate::process::Committee;
 use crate::watch::{DRAIN, Progress, telling};
 
@@ -136,7 +136,7 @@ async fn attend(
     }
     let trust = by_genesis(network)?;
     let client = Client::connect(&committee.members()[0].public).await?;
-    let executed = require_executed(network, &client, &trust, (tally.accepted, DRAIN));
+    let executed = require_executed(network, &client, &trust, (LOAD_LANE, tally.accepted), DRAIN);
     telling("counting the transfers that were executed", executed).await?;
     let checked = check::run(network, committee.members(), &trust, args.load > 0);
     let checked = telling("checking what the validators say", checked).await?;

@@ -34,8 +34,9 @@ use super::swaps::Swaps;
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check;
-use crate::layout::Network;
+use crate::check::accounts::require_executed;
 use crate::layout::shards::{Pace, ShardedNetwork};
+use crate::layout::{LOAD_LANE, Network, SEND_LANE};
 use crate::process::Committee;
 use crate::watch::{DRAIN, Progress, announcing, telling};
 use summary::{BeaconSummary, ShardSummary, Summary};
@@ -226,10 +227,12 @@ async fn attend(
     }
     visits.stop().await;
     progress[0].note("load ended; waiting until nothing is between the shards, then checking");
-    for ((within, between), progress) in tallies.iter().zip(&progress) {
-        progress
-            .drained(within.accepted + between.accepted, DRAIN)
-            .await;
+    for ((network, committee), tallies) in networks.iter().zip(committees.iter()).zip(&tallies) {
+        // What a lost committee had accepted may be gone with it.
+        if args.lose.map(u32::from) != Some(network.genesis.shard.0) {
+            let executed = require_all_executed(network, committee, tallies);
+            telling("counting the transfers that were executed", executed).await?;
+        }
     }
     let atomic = telling(
         "waiting for atomic transactions",
@@ -290,6 +293,20 @@ async fn attend(
         markets,
         audit,
     })
+}
+
+/// Demands that a shard has executed what it accepted of both its loads.
+async fn require_all_executed(
+    network: &Network,
+    committee: &Committee,
+    (within, between): &(Tally, Tally),
+) -> Result<(), Failure> {
+    let client = Client::connect(&committee.members()[0].public).await?;
+    let trust = by_beacon(network)?;
+    for accepted in [(LOAD_LANE, within.accepted), (SEND_LANE, between.accepted)] {
+        require_executed(network, &client, &trust, accepted, DRAIN).await?;
+    }
+    Ok(())
 }
 
 /// A shard's key, as the network's beacon vouches for it.
