@@ -253,7 +253,8 @@ pub(crate) struct RunArgs {
     #[arg(long)]
     pub(crate) exit_with_parent: bool,
     /// The data directory is not the newest that this validator had: it was lost, or restored from a backup. The validator
-    /// proposes nothing until a quorum of others has said what they hold from it. Needed once; the log remembers.
+    /// proposes nothing until a quorum of others has said what they hold from it. Needed once; the log remembers. If its share is lost too, it
+    /// enrols at `enrol_at` and waits for the committee's next turn.
     #[arg(long)]
     pub(crate) lost_disk: bool,
     /// While the committee does without this validator, wait for one that has it, instead of stopping.

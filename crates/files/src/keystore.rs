@@ -78,19 +78,12 @@ pub struct Secrets {
 
 impl Secrets {
     /// A second copy, for a node that starts again in the same process: a passphrase may be readable only once.
-    ///
-    /// # Panics
-    /// Never: what a secret exposes is a secret again.
     #[must_use]
     pub fn duplicate(&self) -> Self {
-        let copy = |share: &ShareSecret| {
-            let copy = ShareSecret::from_bytes(&share.expose_bytes());
-            copy.expect("a share's bytes are those of a share")
-        };
         Self {
             identity: IdentitySecret::from_bytes(&self.identity.expose_bytes()),
-            share: self.share.as_ref().map(copy),
-            next_share: self.next_share.as_ref().map(copy),
+            share: self.share.as_ref().map(copy_share),
+            next_share: self.next_share.as_ref().map(copy_share),
             passphrase: self.passphrase.clone(),
         }
     }
@@ -108,6 +101,16 @@ impl Secrets {
         }
         self
     }
+}
+
+/// A second copy of a share, which is wiped like the first.
+///
+/// # Panics
+/// Never: what a secret exposes is a secret again.
+#[must_use]
+pub fn copy_share(share: &ShareSecret) -> ShareSecret {
+    let copy = ShareSecret::from_bytes(&share.expose_bytes());
+    copy.expect("a share's bytes are those of a share")
 }
 
 /// What a key store holds, and the public key that belongs to it.
@@ -407,19 +410,45 @@ impl Secrets {
     /// # Errors
     /// [`KeystoreError`].
     pub fn open(config: &Config) -> Result<Self, KeystoreError> {
-        let passphrase = Passphrase::locate(config.passphrase_file.as_deref())?;
-        Self::open_with(config, Arc::new(passphrase))
+        Self::open_newcomer(config)?.open_shares(config, None)
     }
 
-    /// Opens the key stores that a configuration names by now: the passphrase may have been readable only once.
+    /// The same identity with the shares that a configuration names by now. The passphrase is not read again, for it may have been
+    /// readable only once. Nor is a key store decrypted whose share is at hand, here or as `made`: the chain waits meanwhile.
     ///
     /// # Errors
     /// [`KeystoreError`].
-    pub fn open_again(&self, config: &Config) -> Result<Self, KeystoreError> {
-        match &self.passphrase {
-            Some(passphrase) => Self::open_with(config, Arc::clone(passphrase)),
-            None => Self::open(config),
-        }
+    pub fn open_shares(
+        self,
+        config: &Config,
+        made: Option<ShareSecret>,
+    ) -> Result<Self, KeystoreError> {
+        let passphrase = self.passphrase.ok_or(KeystoreError::NoPassphrase)?;
+        let at_hand = [self.share, self.next_share, made];
+        let share = |path: &PathBuf| {
+            let keystore = Keystore::read(path)?;
+            let mut at_hand = at_hand.iter().flatten();
+            match at_hand.find(|share| PublicKey::Share(share.public_key()) == keystore.public()) {
+                Some(share) if !keystore.is_erased(path) => Ok(copy_share(share)),
+                _ => keystore.open_share(&passphrase, path),
+            }
+        };
+        let next = match config.next_share_keystore.as_ref().map(share) {
+            Some(Err(KeystoreError::Erased { path, .. })) => {
+                let path = path.display();
+                tracing::warn!(
+                    "{path} is erased: take next_share_keystore out of the configuration"
+                );
+                None
+            }
+            next => next.transpose()?,
+        };
+        Ok(Self {
+            identity: self.identity,
+            share: Some(share(&config.share_keystore)?),
+            next_share: next,
+            passphrase: Some(passphrase),
+        })
     }
 
     /// Opens the identity alone, of a validator that has no share yet.
@@ -434,27 +463,6 @@ impl Secrets {
             share: None,
             next_share: None,
             passphrase: Some(Arc::new(passphrase)),
-        })
-    }
-
-    fn open_with(config: &Config, passphrase: Arc<Passphrase>) -> Result<Self, KeystoreError> {
-        let identity = &config.identity_keystore;
-        let share = |path: &PathBuf| Keystore::read(path)?.open_share(&passphrase, path);
-        let next = match config.next_share_keystore.as_ref().map(share) {
-            Some(Err(KeystoreError::Erased { path, .. })) => {
-                let path = path.display();
-                tracing::warn!(
-                    "{path} is erased: take next_share_keystore out of the configuration"
-                );
-                None
-            }
-            next => next.transpose()?,
-        };
-        Ok(Self {
-            identity: Keystore::read(identity)?.open_identity(&passphrase, identity)?,
-            share: Some(share(&config.share_keystore)?),
-            next_share: next,
-            passphrase: Some(passphrase),
         })
     }
 }

@@ -64,10 +64,18 @@ impl Kept {
         made.collect()
     }
 
-    /// Whether there is a key at all that a share can be encrypted to.
+    /// Whether there is a key that a share of this epoch can be encrypted to: one made for it, or for an earlier one.
     #[inline]
-    pub(crate) fn can_open(&self) -> bool {
-        !list(&self.directory, ENCRYPTION).is_empty()
+    pub(crate) fn can_open(&self, epoch: Epoch) -> bool {
+        let here = list(&self.directory, ENCRYPTION);
+        here.iter().any(|(path, _)| is_made_by(path, epoch))
+    }
+
+    /// Whether the secret of an encryption key is here.
+    #[inline]
+    pub(crate) fn has_encryption(&self, wanted: &EncryptionKey) -> bool {
+        let mut here = list(&self.directory, ENCRYPTION).into_iter();
+        here.any(|(_, key)| key == PublicKey::Encryption(*wanted))
     }
 
     /// Makes an encryption key for an epoch, and puts it on the disk.
@@ -145,13 +153,8 @@ impl Kept {
         let old = old.filter(|(path, key)| started::has_mark(path) && !is_own(*key));
         let old: Vec<PublicKey> = old.map(|(_, key)| key).collect();
         self.destroy(SHARE, |key| !old.contains(&key))?;
-        let opened = |path: &Path| {
-            let name = path.file_name().and_then(|name| name.to_str());
-            let epoch = name.and_then(|name| name.split('-').nth(1)?.parse().ok());
-            epoch.is_some_and(|epoch| Epoch(epoch) <= present)
-        };
         let old = list(&self.directory, ENCRYPTION).into_iter();
-        let old = old.filter(|(path, _)| opened(path));
+        let old = old.filter(|(path, _)| is_made_by(path, present));
         let old: Vec<PublicKey> = old.map(|(_, key)| key).collect();
         self.destroy(ENCRYPTION, |key| !old.contains(&key))
     }
@@ -237,6 +240,14 @@ fn list(directory: &Path, kind: &str) -> Vec<(PathBuf, PublicKey)> {
         (!keystore.is_erased(&path)).then(|| (path, keystore.public()))
     });
     stores.collect()
+}
+
+/// Whether an encryption key was made for this epoch or an earlier one, by the name of its key store.
+#[inline]
+fn is_made_by(path: &Path, epoch: Epoch) -> bool {
+    let name = path.file_name().and_then(|name| name.to_str());
+    let made_for = name.and_then(|name| name.split('-').nth(1)?.parse().ok());
+    made_for.is_some_and(|made_for| Epoch(made_for) <= epoch)
 }
 
 /// How the names of files of a kind end.

@@ -30,6 +30,7 @@ mod largest;
 mod listen;
 mod market;
 mod naming;
+mod newcomer;
 mod peers;
 mod preparation;
 mod pruning;
@@ -56,9 +57,10 @@ use std::sync::mpsc as std_mpsc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use quorate_crypto::ShareSecret;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::keystore::{Secrets, copy_share};
 use quorate_ledger::{Admission, AdmissionLimits};
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_store::disk::{AnyDisk, MemoryDisk, OsDisk};
@@ -132,7 +134,7 @@ pub struct StartOptions {
     pub marked: bool,
     /// Joins at a peer's newest state before anything else: what [`NodeError::Behind`] asks for.
     pub join: bool,
-    /// If the committee does not have this validator, waits for one that does.
+    /// If the committee does not have this validator, or its share is lost, waits for one that seats it. So does `lost_disk`.
     pub stand_by: bool,
     /// The operator's word that another process with this identity is gone for good: the round that [`RivalError::NotGone`] names.
     pub only_one: Option<Round>,
@@ -237,24 +239,31 @@ impl Node {
         if let (Some(kept), Some(_), None) = (&kept, &term, committee.index_of(&own)) {
             seats::forget_old_shares(&config, &committee, kept, None)?;
         }
-        let may_sit = seats::may_sit(&committee, kept.as_ref(), &secrets);
-        if (how.stand_by || how.lost_disk) && !may_sit {
-            let known = (committee.epoch(), term.as_ref());
-            let found = term::stand_by(&config, &genesis, known, &secrets).await?;
-            (committee, term) = (found.committee.clone(), Some(found));
-        }
-        let Some(me) = committee.index_of(&own) else {
-            let term = term.ok_or(KeyError::NotMember)?;
-            term::see_off(&config, &genesis, &term, &secrets).await?;
-            if how.marked {
-                started::release(&config.share_keystore);
-            }
-            let epoch = committee.epoch();
-            return Err(NodeError::Left { epoch });
-        };
+        let waits = how.stand_by || how.lost_disk;
+        let mut may_sit = seats::may_sit(&committee, kept.as_ref(), &secrets);
         let mut secrets = secrets;
-        seats::complete_peers(&mut config, &committee);
-        seats::take(&mut config, &committee, me, &mut secrets).await?;
+        let me = loop {
+            if waits && !may_sit {
+                let known = (committee.epoch(), term.as_ref());
+                let found = term::stand_by(&config, &genesis, known, &secrets).await?;
+                (committee, term) = (found.committee.clone(), Some(found));
+            }
+            let Some(me) = committee.index_of(&own) else {
+                let term = term.ok_or(KeyError::NotMember)?;
+                term::see_off(&config, &genesis, &term, &secrets).await?;
+                if how.marked {
+                    started::release(&config.share_keystore);
+                }
+                let epoch = committee.epoch();
+                return Err(NodeError::Left { epoch });
+            };
+            seats::complete_peers(&mut config, &committee);
+            let is_lost = seats::take(&mut config, &committee, me, &mut secrets).await?;
+            if !(is_lost && waits) {
+                break me;
+            }
+            may_sit = false;
+        };
         // The dealings came with addresses.
         seats::complete_peers(&mut config, &committee);
         let secrets = secrets.for_member(&committee.members()[me.position()], &mut config);
@@ -509,6 +518,12 @@ impl Node {
     #[must_use]
     pub fn index(&self) -> ValidatorIndex {
         self.shared.me
+    }
+
+    /// The share that it has made for the next committee: opening its key store would keep the next term waiting.
+    #[must_use]
+    pub fn next_share(&self) -> Option<ShareSecret> {
+        self.shared.next_share().as_ref().map(copy_share)
     }
 
     /// Resolves with the reason if the node cannot go on, or with `None` if an operator asked it to stop.

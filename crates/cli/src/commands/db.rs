@@ -249,7 +249,7 @@ fn prune(args: &DbPruneArgs, json: bool) -> Result<(), Failure> {
 /// How a file came to be that is shown.
 const WRITTEN: &str = "written";
 /// Why an export may end a little below the height that the validator last showed.
-const IN_LOG: &str = "; any newer ones are in the log alone until the validator runs again";
+const IN_LOG: &str = "; any newer ones are in the log alone until the validator's next checkpoint";
 
 #[derive(Serialize)]
 struct ShownFile {

@@ -4,11 +4,12 @@ use std::io::Read;
 
 use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_crypto::ShareSecret;
 use quorate_files::config::Config;
-use quorate_files::keystore::{KeystoreError, Secrets};
+use quorate_files::keystore::Secrets;
 use quorate_node::share;
 use quorate_node::{Node, NodeError, StartOptions};
-use quorate_types::Round;
+use quorate_types::{Epoch, Round};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 use tracing::info;
@@ -16,6 +17,8 @@ use tracing::info;
 use crate::args::RunArgs;
 use crate::log;
 use crate::supervisor::Supervisor;
+
+const NO_SHARE: &str = "this validator has no share (a newcomer waits for one with --stand-by; a member that has lost its own, with --lost-disk)";
 
 pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut written = Config::read(&args.config).or_fail(Kind::File)?;
@@ -25,7 +28,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut stop = Stop::watch(args.exit_with_parent)?;
     let mut supervisor = Supervisor::find();
     let mut config = share::locate(written.clone());
-    let mut secrets = open(&config, args.stand_by).or_fail(Kind::File)?;
+    let mut secrets = open(&config, args.stand_by || args.lost_disk)?;
     let usual = StartOptions {
         marked: true,
         stand_by: args.stand_by,
@@ -57,7 +60,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
                     ..usual
                 };
             }
-            End::Failed(NodeError::TermOver { epoch }) => {
+            End::TermOver { epoch, made } => {
                 info!(%epoch, "another committee goes on");
                 // New members' addresses may stand there by now, and the next share.
                 let next = Config::read(&args.config).or_fail(Kind::File)?;
@@ -65,7 +68,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
                 if next.next_share_keystore != written.next_share_keystore
                     || config.share_keystore != share.share_keystore
                 {
-                    secrets = secrets.open_again(&config).or_fail(Kind::File)?;
+                    secrets = secrets.open_shares(&config, made).or_fail(Kind::File)?;
                 }
                 written = next;
                 how = usual;
@@ -74,7 +77,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
             End::TooLate => {
                 written = Config::read(&args.config).or_fail(Kind::File)?;
                 config = share::locate(written.clone());
-                secrets = open(&config, args.stand_by).or_fail(Kind::File)?;
+                secrets = open(&config, how.stand_by || how.lost_disk)?;
                 how.join = false;
             }
             End::Left => {
@@ -98,13 +101,13 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     }
 }
 
-/// Opens the key stores. Whoever stands by need not have a share yet.
-fn open(config: &Config, stand_by: bool) -> Result<Secrets, KeystoreError> {
-    let lacks_share = stand_by && share::is_missing(config);
-    if lacks_share {
-        return Secrets::open_newcomer(config);
+/// Opens the key stores. Whoever `waits` for a seat need not have a share.
+fn open(config: &Config, waits: bool) -> Result<Secrets, Failure> {
+    match (share::is_missing(config), waits) {
+        (false, _) => Secrets::open(config).or_fail(Kind::File),
+        (true, true) => Secrets::open_newcomer(config).or_fail(Kind::File),
+        (true, false) => Secrets::open(config).context(NO_SHARE).or_fail(Kind::File),
     }
-    Secrets::open(config)
 }
 
 /// What a person, the system or the parent stops the process with.
@@ -138,6 +141,11 @@ impl Stop {
 enum End {
     Asked(&'static str),
     Failed(NodeError),
+    /// Another committee goes on, in which it may have made its share.
+    TermOver {
+        epoch: Epoch,
+        made: Option<ShareSecret>,
+    },
     /// It was about to start in a term that is over.
     TooLate,
     /// The next committee does without it.
@@ -196,9 +204,13 @@ async fn run_once(
             Ok(End::Asked(reason))
         }
         Err(error) => {
+            let made = node.next_share();
             // What still can be written is written; the first error is the one to tell.
             let _ = node.shutdown().await;
-            Ok(End::Failed(error))
+            Ok(match error {
+                NodeError::TermOver { epoch } => End::TermOver { epoch, made },
+                error => End::Failed(error),
+            })
         }
     }
 }

@@ -7,7 +7,7 @@ use quorate_files::keystore::Keystore;
 use quorate_rpc::ledger::v1::GetServiceInfoRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 
-use crate::committee::{Committee, connect, until};
+use crate::committee::{Committee, connect, finished, until};
 use crate::handover::run;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
@@ -17,6 +17,41 @@ pub(crate) async fn epoch(committee: &Committee, index: usize) -> Option<u64> {
     let mut ledger = LedgerServiceClient::new(connect(committee.public(index)).await.ok()?);
     let answer = ledger.get_service_info(GetServiceInfoRequest {}).await;
     answer.ok()?.into_inner().info?.epoch
+}
+
+/// The operators of the first three members ask for fresh shares.
+fn name_the_same(committee: &Committee) {
+    let endpoint = committee.public(0);
+    for index in 0..3 {
+        let identity = format!("validator-{index}/identity.json");
+        let next = ["epoch", "next", "--identity-keystore", &identity];
+        let chain = ["--genesis", "genesis.json", "--endpoint", &endpoint];
+        let named = run(committee, &[&next[..], &chain].concat());
+        assert_eq!(named["seats"].as_array().unwrap().len(), 4, "{named}");
+    }
+}
+
+async fn until_in_epoch(committee: &Committee, indices: &[usize], wanted: u64) {
+    for &index in indices {
+        let story = || committee.log(index);
+        until("a term", story, async || {
+            epoch(committee, index).await >= Some(wanted)
+        })
+        .await;
+    }
+}
+
+/// Waits for a line in what the last validator has said since it lost its disk.
+async fn until_said(committee: &Committee, line: &str) {
+    let story = || committee.log(3);
+    until(line, story, async || story().contains(line)).await;
+}
+
+/// The last validator is killed, and loses its data directory with all keys that it has made.
+fn lose_disk(committee: &mut Committee) {
+    committee.kill(3);
+    std::fs::remove_dir_all(Config::read(&committee.config(3)).unwrap().data_dir).unwrap();
+    std::fs::remove_file(committee.path("validator-3/log.txt")).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -40,14 +75,7 @@ async fn a_committee_that_would_rest_gets_fresh_shares_after_so_many_heights() {
 async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
     let mut committee = Committee::start();
     committee.reach(&ALL, 5).await;
-    let endpoint = committee.public(3);
-    for index in 0..3 {
-        let identity = format!("validator-{index}/identity.json");
-        let next = ["epoch", "next", "--identity-keystore", &identity];
-        let chain = ["--genesis", "genesis.json", "--endpoint", &endpoint];
-        let named = run(&committee, &[&next[..], &chain].concat());
-        assert_eq!(named["seats"].as_array().unwrap().len(), 4, "{named}");
-    }
+    name_the_same(&committee);
     // One after the other, at whatever it does just then.
     for turn in 0.. {
         let index = turn % ALL.len();
@@ -82,4 +110,71 @@ async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
     }
     let height = committee.highest(&ALL).await;
     committee.reach(&ALL, height + 20).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
+    let mut committee = Committee::start();
+    committee.reach(&ALL, 5).await;
+    name_the_same(&committee);
+    until_in_epoch(&committee, &ALL, 1).await;
+    until_said(&committee, "the old share is erased").await;
+
+    // The store alone: it has its share, and takes part again.
+    committee.kill(3);
+    let path = committee.config(3);
+    let mut config = Config::read(&path).unwrap();
+    for part in ["log", "tables.redb", "store-id"] {
+        std::fs::rename(config.data_dir.join(part), committee.path(part)).unwrap();
+    }
+    committee.run_with(3, &["--lost-disk"]);
+    let height = committee.highest(&[0]).await;
+    committee.reach(&ALL, height + 10).await;
+
+    lose_disk(&mut committee);
+    let refused = finished(&["run", "--config", path.to_str().unwrap()]);
+    let advice = String::from_utf8(refused.stderr).unwrap();
+    assert_eq!(refused.status.code(), Some(3), "{advice}");
+    assert!(advice.contains("--lost-disk"), "{advice}");
+    committee.run_with(3, &["--lost-disk"]);
+    until_said(&committee, "set `enrol_at`").await;
+
+    committee.kill(3);
+    config.enrol_at = Some(committee.public(0));
+    std::fs::write(&path, config.to_toml()).unwrap();
+    committee.run_with(3, &["--lost-disk"]);
+    until_said(&committee, "enrolled for the next committee").await;
+
+    // It loses the key that it has enrolled with, and enrols again.
+    let (keys, first) = (config.data_dir.join("keys"), committee.path("first keys"));
+    std::fs::rename(&keys, &first).unwrap();
+    lose_disk(&mut committee);
+    committee.run_with(3, &["--lost-disk"]);
+    until_said(&committee, "enrols for the next committee").await;
+    until_said(&committee, "enrolled for the next committee").await;
+
+    // The next shares are made for the second key, and it comes back with the first.
+    lose_disk(&mut committee);
+    name_the_same(&committee);
+    until_in_epoch(&committee, &[0, 1, 2], 2).await;
+    std::fs::create_dir(&config.data_dir).unwrap();
+    std::fs::rename(&first, &keys).unwrap();
+    committee.run_with(3, &["--lost-disk"]);
+    until_said(&committee, "no member has dealings with the share").await;
+    until_said(&committee, "enrolled for the next committee").await;
+
+    name_the_same(&committee);
+    until_in_epoch(&committee, &ALL, 3).await;
+    let admin = format!("http://{}", committee.listen(3).admin);
+    let is_ready = || {
+        finished(&["status", "--ready", "--admin", &admin])
+            .status
+            .success()
+    };
+    until("it takes part", || committee.log(3), async || is_ready()).await;
+    committee.require_no_evidence().await;
+    // Nothing is certified without its share from here on.
+    committee.kill(0);
+    let height = committee.highest(&[1, 2, 3]).await;
+    committee.reach(&[1, 2, 3], height + 20).await;
 }

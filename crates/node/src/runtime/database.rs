@@ -83,7 +83,10 @@ pub enum DatabaseError {
     #[error(transparent)]
     Fault(#[from] Fault),
     /// No certificate is stored yet.
-    #[error("nothing is certified yet")]
+    #[error(
+        "the tables hold no certificate yet: they get them at a checkpoint, every {} heights that the validator runs",
+        quorate_validator::CHECKPOINT_HEIGHTS
+    )]
     NothingCertified,
     /// The state is of a height whose certificate is not stored.
     #[error(

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_crypto::{IdentitySecret, ShareSecret};
-use quorate_files::keystore::Secrets;
+use quorate_files::keystore::{Secrets, copy_share};
 use quorate_ledger::Snapshot;
 use quorate_ledger::duties::record::{Ceremony, Progress, Sitter};
 use quorate_ledger::duties::{Case, Owed, case, look_ahead, owed, owed_to_lost, progress};
@@ -301,7 +301,7 @@ impl Dealer {
         Ok(())
     }
 
-    /// The share that a ceremony gives this validator: from the disk, or put there from the dealings.
+    /// The share that a ceremony gives this validator: one that is on the disk, or put there from the dealings.
     #[inline]
     fn next_share(
         &mut self,
@@ -317,8 +317,13 @@ impl Dealer {
         let Some(wanted) = made.keys.shares.get(member.position()) else {
             return Ok(None);
         };
-        let share = match self.kept.share(wanted)? {
-            Some((_, share)) => share,
+        let held = self.shared.next_share().as_ref().map(copy_share);
+        let held = match held.filter(|share| share.public_key() == *wanted) {
+            Some(share) => Some(share),
+            None => self.kept.share(wanted)?.map(|(_, share)| share),
+        };
+        let share = match held {
+            Some(share) => share,
             None => {
                 let Some(secret) = self.kept.encryption(&seat.encryption_key)? else {
                     self.tell("what opens this validator's next share is lost: it gets one with the next ceremony".into());
@@ -331,6 +336,7 @@ impl Dealer {
                 share
             }
         };
+        *self.shared.next_share() = Some(copy_share(&share));
         remember(&self.shared.data_dir, &ceremony.seats)?;
         self.kept
             .keep_only_shares(&[self.share.public_key(), *wanted])?;

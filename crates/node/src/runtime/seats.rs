@@ -2,7 +2,7 @@
 //! the log, and knows where the others are.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -11,38 +11,31 @@ use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_dkg::DEALING_BYTES_MAX;
 use quorate_files::address::check_reachable;
-use quorate_files::config::{Config, Peer, ShardEndpoints};
+use quorate_files::config::{Config, Peer};
 use quorate_files::keystore::{self, Keystore, KeystoreError, PublicKey, Secrets};
 use quorate_files::{Audience, Existing, WriteError, write_file};
-use quorate_ledger::duties::record::{Ceremony, Enrolled, Progress, Seat, piece};
+use quorate_ledger::duties::record::{Ceremony, Enrolled, Seat, piece};
 use quorate_ledger::duties::{Case, ceremony};
-use quorate_rpc::ledger::v1::GetTermRequest;
-use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::peer::v1::GetPieceRequest;
-use quorate_rpc::submit::v1::SubmitTransactionRequest;
-use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
-use quorate_sync::Term;
 use quorate_types::{
-    ChainId, Committee, Deal, Decode, DomainTag, Duty, Encode, EncryptionKey, Enrol, Epoch,
-    Genesis, IdentityKey, IdentitySignature, ShardId, ThresholdKey, ValidatorIndex,
+    ChainId, Committee, Deal, DomainTag, Duty, EncryptionKey, Enrol, Epoch, IdentityKey,
+    IdentitySignature, ThresholdKey, ValidatorIndex,
 };
 use rand_core::CryptoRng;
-use tonic::transport::Channel;
 
 use super::error::NodeError;
 use super::store::create_directory;
 use super::sync::{Client, client};
 use super::{listen, term};
-use crate::carrier::{Remote, reach};
 use crate::kept::Kept;
-use crate::net::{Authorities, PeerTls};
+use crate::net::PeerTls;
 use crate::random::generator;
 use crate::started;
 
 /// File in the data directory with the addresses that members enrolled with.
 const ADDRESSES: &str = "addresses";
 /// How long a peer or an endpoint may take to answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often all members are asked for the dealings, and the pause in between.
 const ROUNDS: u32 = 40;
 const PAUSE: Duration = Duration::from_millis(500);
@@ -63,43 +56,54 @@ pub(crate) fn may_sit(committee: &Committee, kept: Option<&Kept>, secrets: &Secr
         return false;
     };
     let own = &committee.members()[me.position()].share_key;
-    let can_find = |kept: &Kept| kept.can_open() || kept.founding().has_share(own);
+    let can_find = |kept: &Kept| kept.can_open(committee.epoch()) || kept.founding().has_share(own);
     term::seats(committee, secrets) || kept.is_some_and(can_find)
 }
 
 /// Finds the share of the seat that a validator has, unless it holds it: among those that it has made itself, or in the dealings that the
-/// others have. Without it the secrets stay as they are.
+/// others have. Without it the secrets stay as they are. Says whether it is lost for good.
 pub(crate) async fn take(
     config: &mut Config,
     committee: &Committee,
     me: ValidatorIndex,
     secrets: &mut Secrets,
-) -> Result<(), NodeError> {
+) -> Result<bool, NodeError> {
     if term::seats(committee, secrets) {
-        return Ok(());
+        return Ok(false);
     }
     let Some(kept) = kept(config, secrets) else {
-        return Ok(());
+        return Ok(false);
     };
     let wanted = committee.members()[me.position()].share_key;
     let mut found = kept.share(&wanted)?;
     if found.is_none() {
         found = kept.founding().share(&wanted)?;
     }
-    if found.is_none() && kept.can_open() {
+    if found.is_none() && kept.can_open(committee.epoch()) {
         let tls = PeerTls::new(committee, me, &secrets.identity)?;
         let peers = listen::peer_channels(config, committee, me, &tls)?;
         let peers = peers.into_iter().map(|(_, channel)| client(channel));
-        found = find(&kept, committee, me, peers.collect(), &config.data_dir).await?;
+        match find(&kept, committee, me, peers.collect(), &config.data_dir).await? {
+            Found::Share(path, share) => found = Some((path, share)),
+            Found::Lost => return Ok(true),
+            Found::Unheard => {}
+        }
     }
     if let Some((path, share)) = found {
         secrets.next_share = Some(share);
         config.next_share_keystore = Some(path);
     }
-    Ok(())
+    Ok(false)
 }
 
-type Found = Option<(std::path::PathBuf, ShareSecret)>;
+/// What came of asking the others.
+enum Found {
+    Share(PathBuf, ShareSecret),
+    /// More than f members have dealings, and none of them a share that opens here.
+    Lost,
+    /// Too few have answered.
+    Unheard,
+}
 
 /// Asks the other members for the dealings that made their shares, until the own one is in them.
 async fn find(
@@ -111,7 +115,9 @@ async fn find(
 ) -> Result<Found, NodeError> {
     let epoch = committee.epoch();
     tracing::info!(%epoch, "this validator sits and lacks its share: asking the others for the dealings");
+    let mut end = Found::Unheard;
     for _ in 0..ROUNDS {
+        let mut without = 0;
         for peer in &mut peers {
             let found = pieces(|number| {
                 let mut peer = peer.clone();
@@ -124,13 +130,18 @@ async fn find(
             if let Some((share, seats)) = tokio::task::block_in_place(from)? {
                 remember(data_dir, &seats)?;
                 let path = kept.keep_share(&share, &mut generator())?;
-                return Ok(Some((path, share)));
+                return Ok(Found::Share(path, share));
             }
+            without += 1;
+        }
+        if without > committee.faults() {
+            end = Found::Lost;
+            break;
         }
         tokio::time::sleep(PAUSE).await;
     }
     tracing::error!(%epoch, "no member has dealings with the share of this validator");
-    Ok(None)
+    Ok(end)
 }
 
 pub(super) type Pieces = BTreeMap<u32, Arc<[u8]>>;
@@ -285,140 +296,6 @@ pub(super) fn address_of(config: &Config, own: &IdentityKey) -> String {
         || config.listen.peer.to_string(),
         |peer| peer.address.clone(),
     )
-}
-
-/// Somebody who sits nowhere, and enrols by way of validators' public listeners.
-pub(crate) struct Newcomer<'a> {
-    /// Of validators of the chain. One is asked until it fails.
-    channels: Vec<Channel>,
-    genesis: &'a Genesis,
-    data_dir: &'a Path,
-    identity: &'a IdentitySecret,
-    address: String,
-    kept: Kept,
-    /// What people were last told.
-    told: Option<String>,
-}
-
-impl<'a> Newcomer<'a> {
-    /// None unless the configuration says where to enrol: in `enrol_at`, or where it says where the shards are.
-    #[inline]
-    pub(crate) fn new(
-        config: &'a Config,
-        genesis: &'a Genesis,
-        secrets: &'a Secrets,
-    ) -> Result<Option<Self>, NodeError> {
-        let own = |shards: &&ShardEndpoints| ShardId(shards.shard) == genesis.shard;
-        let own = config.shards.iter().find(own);
-        let own = own.into_iter().flat_map(|shards| &shards.endpoints);
-        let endpoints: Vec<String> = config.enrol_at.iter().chain(own).cloned().collect();
-        let Some(kept) = kept(config, secrets).filter(|_| !endpoints.is_empty()) else {
-            return Ok(None);
-        };
-        let authorities = || Authorities::read(config.ca_file.as_deref());
-        let remotes = reach(&endpoints, authorities)?;
-        let address = address_of(config, &secrets.identity.public());
-        if check_reachable(&address).is_err() {
-            let story = "list this validator itself under `peers`, with the address where the others reach it";
-            if config.enrol_at.is_some() {
-                return Err(NodeError::Seat(story.into()));
-            }
-            // It may wait for a seat that it gets by hand.
-            tracing::warn!("this validator cannot enrol: {story}");
-            return Ok(None);
-        }
-        Ok(Some(Self {
-            channels: remotes.iter().map(Remote::channel).collect(),
-            genesis,
-            data_dir: &config.data_dir,
-            identity: &secrets.identity,
-            address,
-            kept,
-            told: None,
-        }))
-    }
-
-    /// Enrols if it must, and tells which committee sits if that is not the first.
-    pub(crate) async fn look(&mut self) -> Option<Term> {
-        let asked = tokio::time::timeout(ANSWER_TIMEOUT, self.go_on()).await;
-        match asked.unwrap_or_else(|_| Err("cannot enrol: nobody answers in time".into())) {
-            Ok((term, story)) => {
-                self.tell(story);
-                term
-            }
-            Err(error) => {
-                self.channels.rotate_left(1);
-                self.tell(error);
-                None
-            }
-        }
-    }
-
-    fn tell(&mut self, story: String) {
-        if self.told.as_ref() != Some(&story) {
-            tracing::info!(identity = %self.identity.public(), "{story}");
-            self.told = Some(story);
-        }
-    }
-
-    async fn go_on(&self) -> Result<(Option<Term>, String), String> {
-        let channel = &self.channels[0];
-        let mut ledger = LedgerServiceClient::new(channel.clone());
-        let answer = ledger.get_term(GetTermRequest {}).await;
-        let answer = answer.map_err(|status| format!("cannot enrol: {}", status.message()))?;
-        let answer = answer.into_inner();
-        let term = match &answer.term[..] {
-            [] => None,
-            bytes => Some(term::verified(bytes, self.genesis)?),
-        };
-        let own = self.identity.public();
-        if term
-            .as_ref()
-            .is_some_and(|term| term.committee.index_of(&own).is_some())
-        {
-            return Ok((term, "the committee has this validator".into()));
-        }
-        let progress = Progress::from_bytes(&answer.change);
-        let progress =
-            progress.map_err(|_| "the committee of this chain does not change by itself")?;
-        if !progress.is_expected(&own) {
-            let network = self.genesis.network.as_ref();
-            let drawn = network.is_some_and(|network| network.beacon.is_some());
-            let story = match drawn && self.genesis.shard != ShardId::BEACON {
-                true => "waits until the beacon draws this validator",
-                false => {
-                    "waits until members of the committee name this validator: quorate epoch next --join IDENTITY"
-                }
-            };
-            return Ok((term, story.into()));
-        }
-        if let Some(ceremony) = &progress.ceremony {
-            // The others' addresses, of which the configuration may know none.
-            remember(self.data_dir, &ceremony.seats).map_err(|error| error.to_string())?;
-        }
-        let keys = self.kept.encryption_keys(progress.epoch);
-        let enrolled = &progress.enrolled;
-        if progress.ceremony.is_some() || enrolled.owed(&own, &keys, progress.height).is_none() {
-            return Ok((term, "enrolled for the next committee".into()));
-        }
-        let known = enrolled.0.iter().find(|known| known.seat.identity == own);
-        let applicant = Applicant {
-            chain: self.genesis.chain_id(),
-            identity: self.identity,
-            address: self.address.clone(),
-            kept: &self.kept,
-        };
-        let duty = applicant.enrol(progress.epoch, known, &mut generator());
-        let duty = duty.map_err(|error| error.to_string())?;
-        let request = SubmitTransactionRequest {
-            transaction: duty.to_bytes().into(),
-            ..SubmitTransactionRequest::default()
-        };
-        let mut service = SubmitServiceClient::new(channel.clone());
-        let submitted = service.submit_transaction(request).await;
-        submitted.map_err(|status| format!("not enrolled yet: {}", status.message()))?;
-        Ok((term, "enrols for the next committee".into()))
-    }
 }
 
 /// Writes down where members are, for the start of their term.

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
 use bytes::Bytes;
+use quorate_crypto::ShareSecret;
 use quorate_files::config::{Config, Pruning};
 use quorate_ledger::duties::is_changing;
 use quorate_ledger::{Admission, SharedBeacon, SharedMarket};
@@ -114,6 +115,8 @@ pub(crate) struct Shared {
     pub(crate) term: Option<Term>,
     /// The next committee, once a commit has ended the term.
     pub(crate) next_committee: Mutex<Option<Committee>>,
+    /// This validator's share in the next committee, once that is on the disk.
+    next_share: Mutex<Option<ShareSecret>>,
     /// What was said here about the next committee.
     pub(crate) naming: Mutex<Naming>,
     /// Whom the network's beacon has drawn for this shard.
@@ -252,6 +255,7 @@ impl Shared {
             points: parts.points,
             term: parts.term,
             next_committee: Mutex::default(),
+            next_share: Mutex::default(),
             naming: Mutex::default(),
             drawn: Drawn::default(),
             config: parts.config,
@@ -481,6 +485,11 @@ impl Shared {
         let next = self.next_committee.lock();
         next.expect("no thread panics while it holds the name")
             .clone()
+    }
+
+    pub(crate) fn next_share(&self) -> MutexGuard<'_, Option<ShareSecret>> {
+        let share = self.next_share.lock();
+        share.expect("no thread panics while it holds the share")
     }
 
     /// Notes that a commit may have ended the term.

@@ -6,7 +6,7 @@ use quorate_crypto::IdentitySecret;
 use quorate_files::config::Config;
 use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, PublicKey};
 use quorate_files::{genesis_file, seat};
-use quorate_node::sitting;
+use quorate_node::{share, sitting};
 use quorate_types::{Committee, Genesis, IdentityKey, ValidatorIndex};
 
 use super::finding::Finding;
@@ -42,6 +42,11 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
         }
         Err(error) => found.push(Finding::fail("genesis", error.to_string())),
     }
+    let awaits_share = config.enrol_at.is_some() && share::is_missing(config);
+    if awaits_share {
+        let says = "there is none: with --stand-by the validator enrols, and gets one with the turn that names it";
+        found.push(Finding::warn("share", says));
+    }
     let mut read = |about, path: &Path| {
         let keystore = Keystore::read(path);
         let told = keystore.map_err(|error| found.push(Finding::fail(about, error.to_string())));
@@ -49,7 +54,10 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
     };
     let stores = Stores {
         identity: read("identity", &config.identity_keystore),
-        share: read("share", &config.share_keystore),
+        share: match awaits_share {
+            true => None,
+            false => read("share", &config.share_keystore),
+        },
         next_share: config
             .next_share_keystore
             .as_ref()
@@ -178,7 +186,7 @@ fn outside(
         .into_iter()
         .flatten()
         .any(|share| seat::is_taken(share));
-    found.push(if comes {
+    found.push(if comes || config.enrol_at.is_some() {
         let says = format!(
             "not in the committee of epoch {epoch} yet: start with --stand-by, and it takes its seat in the next one"
         );

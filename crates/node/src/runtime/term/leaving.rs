@@ -22,7 +22,8 @@ use tonic::service::Routes;
 
 use super::super::error::NodeError;
 use super::super::founding::{Founder, look_now_and_then};
-use super::super::seats::{Newcomer, kept, may_sit};
+use super::super::newcomer::Newcomer;
+use super::super::seats::{kept, may_sit};
 use super::super::sync::{Client, client};
 use super::{verified, write};
 use crate::api::{Drain, SyncApi, SyncSource, ViewError};
@@ -34,7 +35,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause before all peers are asked again.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Waits until a committee sits that has this validator, and writes it down.
+/// Waits until a committee sits that has this validator, with a share that it may find, and writes it down.
 pub(crate) async fn stand_by(
     config: &Config,
     genesis: &Genesis,
@@ -53,6 +54,12 @@ pub(crate) async fn stand_by(
         committee.epoch() > known && may_sit(committee, kept.as_ref(), secrets)
     };
     let mut newcomer = Newcomer::new(config, genesis, secrets)?;
+    if newcomer.is_none() && secrets.share.is_none() {
+        tracing::warn!(
+            "this validator cannot enrol, and has no share: set `enrol_at` in its configuration to the public listener of a member, and \
+             start it again"
+        );
+    }
     let rules = RulesNumber::NEWEST;
     let mut founder = Founder::new(config, genesis, secrets.duplicate(), rules)?;
     let waiting = async {
@@ -61,7 +68,7 @@ pub(crate) async fn stand_by(
                 break term;
             }
             if let Some(newcomer) = &mut newcomer
-                && let Some(term) = newcomer.look().await.filter(&sits)
+                && let Some(term) = newcomer.look(&sits).await
             {
                 break term;
             }

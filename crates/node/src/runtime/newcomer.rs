@@ -1,0 +1,190 @@
+//! Somebody who has no share of the committee that sits, and enrols for the next one by way of validators' public listeners: a newcomer,
+//! or a member that has lost its keys.
+
+use std::path::Path;
+
+use quorate_crypto::IdentitySecret;
+use quorate_files::address::check_reachable;
+use quorate_files::config::{Config, ShardEndpoints};
+use quorate_files::keystore::Secrets;
+use quorate_ledger::duties::record::{Progress, Seat};
+use quorate_rpc::ledger::v1::GetTermRequest;
+use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
+use quorate_rpc::submit::v1::SubmitTransactionRequest;
+use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
+use quorate_sync::Term;
+use quorate_types::{Decode, Encode, Genesis, Height, ShardId};
+use tonic::transport::Channel;
+
+use super::error::NodeError;
+use super::seats::{ANSWER_TIMEOUT, Applicant, address_of, kept, remember};
+use super::term;
+use crate::carrier::{Remote, reach};
+use crate::kept::Kept;
+use crate::net::Authorities;
+use crate::random::generator;
+
+/// How many heights an enrolment may take to be ordered before it is sent again. A chain that stands still gets one.
+const AGAIN_AFTER: u64 = 10;
+
+/// Enrols while it stands by.
+pub(crate) struct Newcomer<'a> {
+    /// Of validators of the chain. One is asked until it fails.
+    channels: Vec<Channel>,
+    genesis: &'a Genesis,
+    data_dir: &'a Path,
+    identity: &'a IdentitySecret,
+    address: String,
+    kept: Kept,
+    /// What people were last told.
+    told: Option<String>,
+    /// The height at which the validator that is asked took an enrolment.
+    sent: Option<Height>,
+}
+
+impl<'a> Newcomer<'a> {
+    /// None unless the configuration says where to enrol: in `enrol_at`, or where it says where the shards are.
+    #[inline]
+    pub(crate) fn new(
+        config: &'a Config,
+        genesis: &'a Genesis,
+        secrets: &'a Secrets,
+    ) -> Result<Option<Self>, NodeError> {
+        let own = |shards: &&ShardEndpoints| ShardId(shards.shard) == genesis.shard;
+        let own = config.shards.iter().find(own);
+        let own = own.into_iter().flat_map(|shards| &shards.endpoints);
+        let endpoints: Vec<String> = config.enrol_at.iter().chain(own).cloned().collect();
+        let Some(kept) = kept(config, secrets).filter(|_| !endpoints.is_empty()) else {
+            return Ok(None);
+        };
+        let authorities = || Authorities::read(config.ca_file.as_deref());
+        let remotes = reach(&endpoints, authorities)?;
+        let address = address_of(config, &secrets.identity.public());
+        if check_reachable(&address).is_err() {
+            let story = "list this validator itself under `peers`, with the address where the others reach it";
+            if config.enrol_at.is_some() {
+                return Err(NodeError::Seat(story.into()));
+            }
+            // It may wait for a seat that it gets by hand.
+            tracing::warn!("this validator cannot enrol: {story}");
+            return Ok(None);
+        }
+        Ok(Some(Self {
+            channels: remotes.iter().map(Remote::channel).collect(),
+            genesis,
+            data_dir: &config.data_dir,
+            identity: &secrets.identity,
+            address,
+            kept,
+            told: None,
+            sent: None,
+        }))
+    }
+
+    /// Gives the term that sits, if that `seats` this validator. Otherwise enrols if it must.
+    pub(crate) async fn look(&mut self, seats: impl Fn(&Term) -> bool) -> Option<Term> {
+        let asked = tokio::time::timeout(ANSWER_TIMEOUT, self.go_on(seats)).await;
+        match asked.unwrap_or_else(|_| Err("cannot enrol: nobody answers in time".into())) {
+            Ok((term, story)) => {
+                self.tell(story);
+                term
+            }
+            Err(error) => {
+                self.channels.rotate_left(1);
+                self.sent = None;
+                self.tell(error);
+                None
+            }
+        }
+    }
+
+    fn tell(&mut self, story: String) {
+        if self.told.as_ref() != Some(&story) {
+            tracing::info!(identity = %self.identity.public(), "{story}");
+            self.told = Some(story);
+        }
+    }
+
+    async fn go_on(
+        &mut self,
+        seats: impl Fn(&Term) -> bool,
+    ) -> Result<(Option<Term>, String), String> {
+        let mut ledger = LedgerServiceClient::new(self.channels[0].clone());
+        let answer = ledger.get_term(GetTermRequest {}).await;
+        let answer = answer.map_err(|status| format!("cannot enrol: {}", status.message()))?;
+        let answer = answer.into_inner();
+        let term = match &answer.term[..] {
+            [] => None,
+            bytes => Some(term::verified(bytes, self.genesis)?),
+        };
+        if term.as_ref().is_some_and(seats) {
+            return Ok((term, "the committee has this validator".into()));
+        }
+        let progress = Progress::from_bytes(&answer.change);
+        let progress =
+            progress.map_err(|_| "the committee of this chain does not change by itself")?;
+        Ok((None, self.enrol(&progress).await?.into()))
+    }
+
+    /// Enrols if that is due, and says how it stands.
+    async fn enrol(&mut self, progress: &Progress) -> Result<&'static str, String> {
+        let own = self.identity.public();
+        let sits = progress.sitting.iter().any(|sitter| sitter.identity == own);
+        if !sits && !progress.is_expected(&own) {
+            let network = self.genesis.network.as_ref();
+            let drawn = network.is_some_and(|network| network.beacon.is_some());
+            return Ok(match drawn && self.genesis.shard != ShardId::BEACON {
+                true => "waits until the beacon draws this validator",
+                false => {
+                    "waits until members of the committee name this validator: quorate epoch next --join IDENTITY"
+                }
+            });
+        }
+        let opens =
+            |seat: &Seat| seat.identity == own && self.kept.has_encryption(&seat.encryption_key);
+        if let Some(ceremony) = &progress.ceremony {
+            // The others' addresses, of which the configuration may know none.
+            remember(self.data_dir, &ceremony.seats).map_err(|error| error.to_string())?;
+            return Ok(match ceremony.seats.iter().any(opens) {
+                true => "enrolled for the next committee",
+                false => {
+                    "the next committee's shares are made without a key of this validator: it enrols for the one after"
+                }
+            });
+        }
+        let keys = self.kept.encryption_keys(progress.epoch);
+        let enrolled = &progress.enrolled;
+        let known = enrolled.0.iter().find(|known| known.seat.identity == own);
+        if enrolled.owed(&own, &keys, progress.height).is_none() {
+            return Ok(match known.is_some_and(|known| opens(&known.seat)) {
+                true if sits && !progress.is_drawn => {
+                    "enrolled for the next committee: it gets a share once operators say `quorate epoch next`"
+                }
+                true => "enrolled for the next committee",
+                false => {
+                    "the key that this validator enrolled with is lost: it enrols again in at most 100 heights"
+                }
+            });
+        }
+        let on_its_way = |sent: Height| progress.height.0 < sent.0.saturating_add(AGAIN_AFTER);
+        if !self.sent.is_some_and(on_its_way) {
+            let applicant = Applicant {
+                chain: self.genesis.chain_id(),
+                identity: self.identity,
+                address: self.address.clone(),
+                kept: &self.kept,
+            };
+            let duty = applicant.enrol(progress.epoch, known, &mut generator());
+            let duty = duty.map_err(|error| error.to_string())?;
+            let request = SubmitTransactionRequest {
+                transaction: duty.to_bytes().into(),
+                ..SubmitTransactionRequest::default()
+            };
+            let mut service = SubmitServiceClient::new(self.channels[0].clone());
+            let submitted = service.submit_transaction(request).await;
+            submitted.map_err(|status| format!("not enrolled yet: {}", status.message()))?;
+            self.sent = Some(progress.height);
+        }
+        Ok("enrols for the next committee")
+    }
+}
