@@ -26,6 +26,7 @@ use super::account;
 use super::follow::{self, Destination};
 use super::run::Stop;
 use crate::args::{SigningArgs, TransactionCommand, TrustArgs, Wait};
+use crate::owner::NOBODYS;
 pub(crate) use handed::{Handed, Signed};
 pub(crate) use witnesses::Witnesses;
 
@@ -265,6 +266,9 @@ pub(crate) async fn carry_out(
         let error = anyhow!("--follow needs --wait certified");
         return Err(Failure::new(Kind::Usage, error));
     }
+    if let Order::PayNew { owner, .. } = order {
+        require_no_account(&client, &trust, owner).await?;
+    }
     let witnesses = Witnesses::look(signing, &trust, &client).await?;
     let destination = match follow {
         Some(endpoint) => Destination::look(endpoint, &signing.trust, &body).await?,
@@ -326,6 +330,23 @@ pub(crate) async fn carry_out(
         return Err(Failure::new(Kind::Rejected, error));
     }
     Ok(())
+}
+
+/// Refuses an owner that is an account's id. Some ids look like keys, and nobody could spend what is paid to their "owner".
+async fn require_no_account(
+    client: &Client,
+    trust: &Trust,
+    owner: &IdentityKey,
+) -> Result<(), Failure> {
+    let id = AccountId(owner.0);
+    match account::read_free(client, trust, &id).await? {
+        (None, _) => Ok(()),
+        (Some(_), _) => {
+            let error = anyhow!("--to-new {id}: {NOBODYS}");
+            let advice = format!("That account is open: pay to it with --to {id}");
+            Err(Failure::new(Kind::Usage, error).advise(advice))
+        }
+    }
 }
 
 /// Prints what became of something that was handed in.

@@ -1,8 +1,21 @@
 //! The first payment to somebody, on a chain where accounts cost something.
 
+use curve25519_dalek::edwards::CompressedEdwardsY;
+use quorate_types::{AccountId, IdentityKey};
 use serde_json::Value;
 
 use crate::committee::{Committee, finished};
+
+/// The first sub-account of an owner whose id looks like a public key, and that id.
+fn like_a_key(owner: &str) -> (u32, String) {
+    let owner = IdentityKey::from_hex(owner).unwrap();
+    let mut accounts = (1..1000).map(|sub| (sub, AccountId::derive(&owner, sub)));
+    let found = accounts.find(|(_, id)| {
+        let point = CompressedEdwardsY(id.0).decompress();
+        point.is_some_and(|point| point.is_torsion_free())
+    });
+    found.map(|(sub, id)| (sub, id.to_hex())).unwrap()
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_first_payment_opens_an_account_that_costs_something() {
@@ -53,6 +66,18 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let (code, told) = tx(&pay, &payer);
     assert_eq!(code, Some(10), "{told}");
     assert!(told.contains(&format!("--to {account}")), "{told}");
+
+    // Nobody could spend what is paid to an account's id as if it were a key.
+    let (sub, id) = like_a_key(owner);
+    let to_new = |to: &str| tx(&["transfer", "--to-new", to, "--amount", "7"], &payer);
+    let (code, told) = to_new(&format!("{owner}:{sub}"));
+    assert_eq!(code, Some(0), "{told}");
+    for mistaken in [id.clone(), format!("{id}:1")] {
+        let (code, told) = to_new(&mistaken);
+        assert_eq!(code, Some(2), "{told}");
+        assert!(told.contains("not the `account`"), "{told}");
+        assert!(told.contains(&format!("--to {id}")), "{told}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
