@@ -75,6 +75,12 @@ impl ChainKey {
         self.first.shard()
     }
 
+    /// Whether later keys count by the word of a beacon.
+    #[must_use]
+    pub const fn has_beacon(&self) -> bool {
+        matches!(self.later, Later::Beacon(_))
+    }
+
     /// Verifies a certificate as a validator hands it out.
     ///
     /// # Errors
@@ -132,11 +138,18 @@ impl ChainKey {
         }
     }
 
-    /// The key that a word is for. Whether that is this shard's, the certificate shows.
+    /// The key that a word is for. It must be this chain's, unless this is the beacon's, which stands for all.
     fn fresh(&self, word: &[u8]) -> Result<TrustedKey, LightError> {
         match &self.later {
             Later::Nobody => Err(LightError::NeedsBeacon),
-            Later::Beacon(beacon) => beacon.verify_key(word),
+            Later::Beacon(beacon) => {
+                let key = beacon.verify_key(word)?;
+                let (expected, found) = (self.chain(), key.chain());
+                if found != expected && self.shard() != ShardId::BEACON {
+                    return Err(LightError::WrongChain { expected, found });
+                }
+                Ok(key)
+            }
             Later::Anybody => {
                 let word = EpochProof::from_bytes(word);
                 let key = word.map_err(|_| LightError::KeyNotIncluded)?.key.key;

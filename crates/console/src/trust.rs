@@ -24,6 +24,8 @@ pub struct Trust {
     pub root: Root,
     /// For people: whose word was taken.
     pub source: String,
+    /// The chains of its network, where a genesis names one.
+    network: Vec<(ChainId, ShardId)>,
 }
 
 impl Trust {
@@ -51,7 +53,15 @@ impl Trust {
     /// The same, with the beacon of a genesis' network to vouch for fresh keys.
     pub fn vouched_in(self, genesis: &Genesis) -> Result<Self, Failure> {
         let key = self.key.vouched_in(genesis).or_fail(Kind::File)?;
-        Ok(Self { key, ..self })
+        let network = genesis.network.iter().flat_map(|network| {
+            let shards = network.numbers().chain([ShardId::BEACON]);
+            shards.map(|shard| (network.chain_of(shard), shard))
+        });
+        Ok(Self {
+            key,
+            network: network.collect(),
+            ..self
+        })
     }
 
     fn from_info(info: &ServiceInfo) -> Result<Self, Failure> {
@@ -86,6 +96,7 @@ impl Trust {
             root: Root::pinned(chain, shard, group_key),
             group_key,
             source,
+            network: Vec::new(),
         })
     }
 
@@ -97,7 +108,40 @@ impl Trust {
             Failure::new(Kind::Unverified, error)
         })?;
         let verified = self.key.verify(certificate);
-        verified.map_err(|error| unverified("certificate", error))
+        verified.map_err(|error| {
+            let mistaken = self.other_shard(&error);
+            mistaken.unwrap_or_else(|| unverified("certificate", error))
+        })
+    }
+
+    /// The failure for a header that names another chain of the same network.
+    fn other_shard(&self, error: &LightError) -> Option<Failure> {
+        let LightError::WrongChain { found, .. } = error else {
+            return None;
+        };
+        let (_, other) = self.network.iter().find(|(chain, _)| chain == found)?;
+        let [own, other] = [self.key.shard(), *other].map(|shard| match shard {
+            ShardId::BEACON => "the beacon".to_owned(),
+            shard => format!("shard {shard}"),
+        });
+        let error = anyhow!(
+            "the endpoint answers for {other} of this network, and {} is for {own}: give the genesis file of {other}, or an \
+             endpoint of {own}",
+            self.source
+        );
+        Some(Failure::new(Kind::Unverified, error))
+    }
+
+    /// For people: why the key of a certificate is believed, which came with a beacon's word for it or without.
+    pub fn whose_key(&self, is_vouched: bool) -> String {
+        let source = &self.source;
+        if is_vouched && self.key.has_beacon() {
+            format!(
+                "the beacon vouches for the group key, and the beacon's key is that of {source}"
+            )
+        } else {
+            format!("the group key is that of {source}")
+        }
     }
 }
 

@@ -239,10 +239,7 @@ fn text(shown: &Shown) -> String {
                 .unwrap_or_else(|| "none: the account does not exist".into()),
         ),
         ("height", shown.height.to_string()),
-        (
-            "verified",
-            format!("yes; the group key is that of {}", shown.trusted),
-        ),
+        ("verified", format!("yes, trusting {}", shown.trusted)),
     ]);
     for balance in &shown.free {
         text.push_str(&format!("{}\n", balance.text()));

@@ -91,7 +91,7 @@ async fn show(
             ("signature", shown.signature.clone()),
             (
                 "verified",
-                format!("yes; the group key is that of {}", trust.source),
+                format!("yes; {}", trust.whose_key(vouched.is_some())),
             ),
         ])
     })?;
@@ -152,6 +152,7 @@ fn verify(
         .verify_bytes(&certificate.to_bytes(), &vouched)
         .with_context(|| format!("{} does not verify", file.display()))
         .or_fail(Kind::Unverified)?;
+    let whose = trust.whose_key(!vouched.is_empty());
     let verdict = Verified {
         verified: true,
         chain: verified.header().chain.to_hex(),
@@ -161,8 +162,8 @@ fn verify(
     };
     output::print(json, &verdict, |verdict| {
         format!(
-            "height {} of chain {} is final; the group key is that of {}",
-            verdict.height, verdict.chain, verdict.trusted
+            "height {} of chain {} is final; {whose}",
+            verdict.height, verdict.chain
         )
     })?;
     Ok(())

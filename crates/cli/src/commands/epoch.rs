@@ -236,10 +236,7 @@ async fn status(args: &TrustArgs, endpoint: &str, json: bool) -> Result<(), Fail
                     None => "this committee does not change by itself".into(),
                 },
             ),
-            (
-                "verified",
-                format!("the group key is that of {}", shown.trusted),
-            ),
+            ("verified", format!("trusting {}", shown.trusted)),
         ]);
         if let Some(shards) = &shown.shards {
             text.push_str(&output::list([("shards   ", shards.text())]));

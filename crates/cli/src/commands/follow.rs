@@ -48,7 +48,7 @@ impl Arrived {
         let collateral =
             collateral.map_or_else(String::new, |atoms| format!(" free and {atoms} posted"));
         format!(
-            "arrived      at shard {} by height {}, whose account has {} atoms{collateral}, proved under the key of {}\n",
+            "arrived      at shard {} by height {}, whose account has {} atoms{collateral}, proved, trusting {}\n",
             self.shard, self.height, self.free, self.trusted
         )
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use quorate_console::failure::Failure;
+use quorate_console::failure::{Failure, Kind};
 use quorate_files::keystore::{Keystore, PublicKey};
 use quorate_settlement::{Account, Body};
 use quorate_types::{AccountId, EntryKey, IdentityKey};
@@ -38,9 +38,14 @@ pub(crate) async fn run(
     if let Some((body, from_key, signing)) = asked {
         let market = Market::look(endpoint, &signing.trust).await?;
         let anybody = EntryKey::Account(AccountId([0; 32]));
-        if market.entry::<Account>(&anybody).await.is_ok() {
-            let shown = market.carry_out(body, from_key, signing).await?;
-            return transaction::print(&shown, json);
+        match market.entry::<Account>(&anybody).await {
+            Ok(_) => {
+                let shown = market.carry_out(body, from_key, signing).await?;
+                return transaction::print(&shown, json);
+            }
+            // Only a market answers with something to verify.
+            Err(failure) if failure.kind() == Kind::Unverified => return Err(failure),
+            Err(_) => {}
         }
     }
     transaction::run(command, endpoint, json).await

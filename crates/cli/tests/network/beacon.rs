@@ -189,6 +189,16 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert!(!members.contains(&newcomer.into()), "{status}");
     assert!(status["record"]["epoch"].is_u64(), "{status}");
 
+    // Its key is fresh, and the beacon's word for it makes it no other shard's.
+    let show = ["--endpoint", &endpoint, "certificate", "show"];
+    let is_vouched = async || {
+        let shown = finished(&[&show[..], &["--genesis", &genesis]].concat());
+        String::from_utf8_lossy(&shown.stdout).contains("the beacon vouches for the group key")
+    };
+    until("a fresh key", || one.committee.log(1), is_vouched).await;
+    let of_two = root.join("shard-2/genesis.json").display().to_string();
+    one.require_told_apart(1, (&of_two, 2));
+
     // The beacon hears of it, and waits for the other shard alone, which does not run.
     let own = beacon.path("genesis.json");
     let waits_for_one = async || {

@@ -54,6 +54,25 @@ impl Shard {
         serde_json::from_slice(&output.stdout).unwrap_or_default()
     }
 
+    /// Requires that a validator's answer does not pass under the genesis file of another shard, and that both are named.
+    pub(crate) fn require_told_apart(&self, index: usize, (genesis, other): (&str, u32)) {
+        let (url, id) = (self.committee.public(index), self.account().to_string());
+        let output = finished(&[
+            "--endpoint",
+            &url,
+            "account",
+            "show",
+            &id,
+            "--genesis",
+            genesis,
+        ]);
+        let story = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(5), "{story}");
+        let own = self.genesis.shard;
+        let remedy = format!("the genesis file of shard {own}, or an endpoint of shard {other}");
+        assert!(story.contains(&remedy), "{story}");
+    }
+
     /// What the shard proves of the atomic transaction in a file, if it answers.
     pub(crate) fn status(&self, file: &str) -> Option<String> {
         let (url, genesis) = (self.committee.public(2), self.genesis_file());

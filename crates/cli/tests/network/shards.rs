@@ -81,6 +81,7 @@ async fn money_crosses_whoever_is_killed() {
     assert_eq!(paid["arrived"]["free"], (FUNDS + 1000).to_string());
 
     let genesis = one.genesis_file();
+    two.require_told_apart(1, (&genesis, 1));
 
     // Who decides is gone, and the shard that holds the money is killed as a whole.
     [1, 2, 3]
