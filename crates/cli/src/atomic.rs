@@ -4,14 +4,16 @@ mod file;
 mod shown;
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::path::Path;
 
 use anyhow::{Context, anyhow};
-use quorate_console::atomic::status;
+use quorate_console::atomic::status_in_epoch;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::shards::Shards;
+use quorate_console::{shell, tell};
 use quorate_crossing::{AtomicTransaction, Network, SignedAtomic, Verified};
 use quorate_crypto::IdentitySecret;
 use quorate_files::genesis_file;
@@ -57,12 +59,18 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
         } => {
             let genesis = signing.trust.genesis.as_deref();
             let genesis = genesis.ok_or_else(|| anyhow!("--genesis FILE names the network"));
-            let (transaction, network) = read(&file, genesis.or_fail(Kind::Usage)?)?;
+            let genesis = genesis.or_fail(Kind::Usage)?;
+            let (transaction, network) = read(&file, genesis)?;
             let payer = transaction::open(&from_key, &signing)?;
             let signed = gather(transaction, &payer, signature)?;
             Verified::<SignedAtomic>::check(signed.clone(), &Network::of(&network))
                 .or_fail(Kind::Unverified)?;
-            submit(&signed, &from_key, &signing, endpoint, json).await
+            submit(&signed, &from_key, &signing, endpoint, json).await?;
+            let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
+            let files = [genesis.as_os_str(), file.as_os_str()];
+            let show = shell::command(show.into_iter().chain(files));
+            tell!("It is handed in, and may still abort. Whether it commits:\n  {show}");
+            Ok(())
         }
         AtomicCommand::Show { file } => show(&file, endpoint, json).await,
     }
@@ -117,7 +125,10 @@ async fn submit(
     endpoint: &str,
     json: bool,
 ) -> Result<(), Failure> {
-    let order = transaction::Order::Atomic(signed.to_bytes());
+    let order = transaction::Order::Atomic {
+        bytes: signed.to_bytes(),
+        expiry: signed.transaction.expiry,
+    };
     let carried = transaction::carry_out(&order, from_key, signing, None, endpoint, json);
     Box::pin(carried).await
 }
@@ -129,8 +140,8 @@ async fn show(file: &AtomicFile, endpoint: &str, json: bool) -> Result<(), Failu
     let shard = shard.ok_or_else(|| client.incomplete("shard"))?;
     let shards = Shards::read(&file.genesis)?;
     let (decider, id) = (transaction.decider, transaction.id());
-    let found = status(&client, shards.key(shard)?, decider, id).await?;
-    let standing = Standing::of(shard, found.as_ref());
+    let (found, epoch) = status_in_epoch(&client, shards.key(shard)?, decider, id).await?;
+    let standing = Standing::of((shard, epoch), found.as_ref(), transaction.expiry);
     let shown = Shown::new(&transaction).standing(standing);
     output::print(json, &shown, Shown::text)?;
     Ok(())

@@ -3,7 +3,7 @@
 use anyhow::Context;
 use quorate_crossing::{AtomicId, AtomicStatus};
 use quorate_rpc::crossing::v1::GetAtomicRequest;
-use quorate_types::{Decode, ShardId, StateKey, StateProof};
+use quorate_types::{Decode, Epoch, ShardId, StateKey, StateProof};
 
 use crate::chain_key::ChainKey;
 use crate::client::{Client, DEADLINE, within};
@@ -17,6 +17,17 @@ pub async fn status(
     decider: ShardId,
     id: AtomicId,
 ) -> Result<Option<AtomicStatus>, Failure> {
+    let (status, _) = status_in_epoch(client, key, decider, id).await?;
+    Ok(status)
+}
+
+/// The same, and the shard's epoch then: past a transaction's expiry it may have forgotten what it knew.
+pub async fn status_in_epoch(
+    client: &Client,
+    key: &ChainKey,
+    decider: ShardId,
+    id: AtomicId,
+) -> Result<(Option<AtomicStatus>, Epoch), Failure> {
     let request = GetAtomicRequest {
         atomic_id: id.0.0.to_vec().into(),
         decider: decider.0,
@@ -50,10 +61,11 @@ pub async fn status(
     proved
         .context("what a shard says of an atomic transaction")
         .or_fail(Kind::Unverified)?;
+    let epoch = header.header().epoch;
     if answer.entry.is_empty() {
-        return Ok(None);
+        return Ok((None, epoch));
     }
     // By the entry that was proved, not by the answer's own word.
     let status = AtomicStatus::from_entry(&place, &answer.entry);
-    status.map(Some).or_fail(Kind::Unverified)
+    Ok((Some(status.or_fail(Kind::Unverified)?), epoch))
 }

@@ -3,7 +3,7 @@
 use quorate_console::decimal;
 use quorate_crossing::{AtomicStatus, AtomicTransaction, Operation, Outcome};
 use quorate_settlement::{Joint, JointBody, Leg};
-use quorate_types::{Decode, IdentityKey, IdentitySignature, ShardId};
+use quorate_types::{Decode, Epoch, IdentityKey, IdentitySignature, ShardId};
 use serde::Serialize;
 
 /// An atomic transaction, as `quorate atomic` prints it.
@@ -57,10 +57,19 @@ struct ShownLots {
 pub(super) struct Standing {
     shard: u32,
     status: &'static str,
+    /// The shard's epoch.
+    epoch: u64,
+    /// It is `unknown` past its expiry, which does not tell whether it happened.
+    may_be_forgotten: bool,
 }
 
 impl Standing {
-    pub(super) const fn of(shard: ShardId, status: Option<&AtomicStatus>) -> Self {
+    pub(super) fn of(
+        (shard, epoch): (ShardId, Epoch),
+        status: Option<&AtomicStatus>,
+        expiry: Epoch,
+    ) -> Self {
+        let may_be_forgotten = status.is_none() && epoch > expiry;
         let status = match status {
             None => "unknown",
             Some(AtomicStatus::Pending { .. }) => "pending",
@@ -76,7 +85,25 @@ impl Standing {
         Self {
             shard: shard.0,
             status,
+            epoch: epoch.0,
+            may_be_forgotten,
         }
+    }
+
+    fn text(&self) -> String {
+        let Self {
+            shard,
+            status,
+            epoch,
+            may_be_forgotten,
+        } = self;
+        if *may_be_forgotten {
+            return format!(
+                "status       {status}: it may have committed and been forgotten, for shard {shard} is in epoch {epoch}, past the \
+                 expiry. Look at the accounts before you pay again\n"
+            );
+        }
+        format!("status       {status}, as shard {shard} proves\n")
     }
 }
 
@@ -152,8 +179,8 @@ impl Shown {
         if let Some(signature) = &self.signature {
             text.push_str(&format!("signature    {signature}\n"));
         }
-        if let Some(Standing { shard, status }) = &self.standing {
-            text.push_str(&format!("status       {status}, as shard {shard} proves\n"));
+        if let Some(standing) = &self.standing {
+            text.push_str(&standing.text());
         }
         text
     }
@@ -218,5 +245,21 @@ impl ShownOperation {
             ));
         }
         text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_unknown_past_its_expiry_may_have_happened() {
+        let standing = |epoch, status| Standing::of((ShardId(3), Epoch(epoch)), status, Epoch(1));
+        let early = standing(1, None).text();
+        assert!(early.ends_with("unknown, as shard 3 proves\n"), "{early}");
+        let late = standing(3, None);
+        assert_eq!((late.status, late.may_be_forgotten), ("unknown", true));
+        assert!(late.text().contains("may have committed"));
+        assert!(!standing(3, Some(&AtomicStatus::Held)).may_be_forgotten);
     }
 }

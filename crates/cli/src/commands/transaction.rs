@@ -13,11 +13,12 @@ use quorate_console::output;
 use quorate_console::tell;
 use quorate_console::transaction::sign;
 use quorate_console::trust::{Trust, unverified};
+use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::Keystore;
 use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_types::{
-    AccountId, AssetId, BalanceDelta, Body, Bucket, Delta, Hash32, IdentityKey, Outcome,
+    AccountId, AssetId, BalanceDelta, Body, Bucket, Delta, Epoch, Hash32, IdentityKey, Outcome,
     Predecessor, Round, ShardId, Transaction, TransactionId,
 };
 use serde::Serialize;
@@ -89,7 +90,10 @@ pub(crate) enum Order {
     },
     Open,
     /// An atomic transaction, signed by all who pay or trade in it.
-    Atomic(Vec<u8>),
+    Atomic {
+        bytes: Vec<u8>,
+        expiry: Epoch,
+    },
 }
 
 impl Order {
@@ -136,9 +140,9 @@ impl Order {
                 amount,
             },
             Self::Open => Body::CreateAccount { owner, sub },
-            Self::Atomic(ref atomic) => Body::SubmitAtomic {
+            Self::Atomic { ref bytes, .. } => Body::SubmitAtomic {
                 from,
-                atomic: atomic.clone(),
+                atomic: bytes.clone(),
             },
         }
     }
@@ -309,6 +313,10 @@ pub(crate) async fn carry_out(
     let mut shown = match settled.await {
         Ok(shown) => shown,
         Err(failure) if failure.kind() == Kind::Rejected => {
+            let failure = match order {
+                Order::Atomic { expiry, .. } => with_epoch(failure, &client, *expiry).await,
+                _ => failure,
+            };
             let body = &signed.transaction.body;
             return Err(absent::explain(failure, &client, &trust, body, from_key).await);
         }
@@ -327,7 +335,13 @@ pub(crate) async fn carry_out(
     print(&shown, json)?;
     if shown.arrived.is_some_and(|arrived| !arrived.exists) {
         let error = anyhow!("there is no such account on the other shard: the payment goes back");
-        return Err(Failure::new(Kind::Rejected, error));
+        let advice = format!(
+            "Its owner opens it there, with that shard's genesis file:\n  \
+             quorate tx create-account --from-key KEYSTORE --genesis FILE --endpoint {}\n\
+             Where accounts have a price, a payment on that shard does, with --to-new PUBLIC-KEY.",
+            follow.unwrap_or("URL")
+        );
+        return Err(Failure::new(Kind::Rejected, error).advise(advice));
     }
     Ok(())
 }
@@ -347,6 +361,20 @@ async fn require_no_account(
             Err(Failure::new(Kind::Usage, error).advise(advice))
         }
     }
+}
+
+/// Adds the shard's epoch to the rejection of an atomic transaction whose expiry does not fit it.
+async fn with_epoch(failure: Failure, client: &Client, expiry: Epoch) -> Failure {
+    let Some(epoch) = client.info().await.ok().and_then(|info| info.epoch) else {
+        return failure;
+    };
+    let last = epoch.saturating_add(EXPIRY_AHEAD_MAX);
+    if (epoch..=last).contains(&expiry.0) {
+        return failure;
+    }
+    failure.context(format!(
+        "`expiry` is {expiry}, and this shard is in epoch {epoch}: it takes {epoch} to {last}"
+    ))
 }
 
 /// Prints what became of something that was handed in.
@@ -485,10 +513,7 @@ fn incomplete(what: &str) -> Failure {
 
 pub(crate) fn text(shown: &Shown) -> String {
     let verified = if shown.verified {
-        format!(
-            "receipt and certificate; the group key is that of {}",
-            shown.trusted
-        )
+        format!("receipt and certificate, trusting {}", shown.trusted)
     } else if let Some(agreed) = shown.agreed {
         format!(
             "not certified yet, but {agreed} validators give the same receipt: one of them is honest"
