@@ -115,6 +115,15 @@ impl File {
             self.decider
         );
         transaction.check_form(&Network::of(network))?;
+        // What is paid to an account that does not exist is kept for it, and this one never would.
+        let owners = transaction.owners();
+        let parts = transaction.participants.iter();
+        for CreditLeg { account, .. } in parts.flat_map(|part| &part.credits) {
+            ensure!(
+                !owners.contains(&IdentityKey(account.0)),
+                "{account} is an owner's public key: [[gets]] takes the `account` that `quorate keys show` prints"
+            );
+        }
         Ok(transaction)
     }
 

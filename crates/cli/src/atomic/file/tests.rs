@@ -19,8 +19,24 @@ fn network() -> Shards {
     }
 }
 
+/// What a file says, once the keys and accounts of Ada and Ben are put in.
 fn read(text: &str) -> anyhow::Result<AtomicTransaction> {
-    toml::from_str::<File>(text)?.transaction(&network())
+    let mut text = text.to_owned();
+    for (name, key) in [
+        (
+            "ADA",
+            "8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c",
+        ),
+        (
+            "BEN",
+            "8139770ea87d175f56a35466c34c7ecccb8d8a91b4ee37a25df60f5b8fc9b394",
+        ),
+    ] {
+        let account = party(key)?.account().to_hex();
+        text = text.replace(&format!("{name}-KEY"), key);
+        text = text.replace(&format!("{name}-ACCOUNT"), &account);
+    }
+    toml::from_str::<File>(&text)?.transaction(&network())
 }
 
 const EXAMPLE: &str = include_str!("../../../../../docs/examples/delivery.toml");
@@ -39,7 +55,7 @@ fn the_example_says_what_it_describes() {
     };
     assert_eq!(
         (paid(1), paid(3)),
-        (vec![(ben, 70)], vec![(ada, 10_000_000)])
+        (vec![(ben, 70)], vec![(ada, 500_000_000)])
     );
     assert_eq!(transaction.owners().len(), 2);
     let leg = Leg {
@@ -48,10 +64,10 @@ fn the_example_says_what_it_describes() {
         price: 200_000_000_000,
     };
     let joint = Joint {
-        posts: [10_000_000, 0],
+        posts: [500_000_000, 0],
         body: JointBody::Trade {
             legs: vec![leg],
-            max_fee: 100_000,
+            max_fee: 2_000_000,
         },
     };
     assert_eq!(operation.body, joint.to_bytes());
@@ -64,6 +80,7 @@ fn what_is_wrong_with_a_file_is_said() {
         ("decider = 3", "decider = 9", "no market"),
         ("atoms = \"70\"", "atoms = \"71\"", "debited"),
         ("atoms = \"70\"", "atoms = \"7x\"", "amount 7x"),
+        ("BEN-ACCOUNT", "BEN-KEY", "is an owner's public key"),
         ("[trade]", "[barter]", "barter"),
         ("2000.00", "2000.000000001", "2000.000000001"),
     ] {
