@@ -6,12 +6,15 @@ use anyhow::anyhow;
 use quorate_crypto::IdentitySecret;
 use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_rpc::ledger::v1::GetTermRequest;
+use quorate_rpc::metadata_of;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
+use quorate_types::limits::{COMMITTEE_MAX, COMMITTEE_MIN};
 use quorate_types::{
     ChainId, Committee, Decode, DomainTag, Duty, Encode, Epoch, IdentityKey, IdentitySignature,
-    Seats,
+    RejectCode, Seats,
 };
 use tokio::time::Instant;
+use tonic::Status;
 
 use crate::client::{Client, DEADLINE, within};
 use crate::epoch::look;
@@ -48,7 +51,7 @@ pub async fn name(
     identity: &IdentitySecret,
     seats: Vec<IdentityKey>,
 ) -> Result<Progress, Failure> {
-    let by = identity.public();
+    let (by, size) = (identity.public(), seats.len());
     let known = |progress: &Progress| {
         let mut sitting = progress.sitting.iter();
         let own = sitting.find(|sitter| sitter.identity == by)?;
@@ -78,6 +81,10 @@ pub async fn name(
     loop {
         let submitted = within(request.clone(), DEADLINE);
         let submitted = service.submit_transaction(submitted).await;
+        let refused = submitted.as_ref().err();
+        if let Some(reason) = refused.and_then(|status| hopeless(status, &by, size)) {
+            return Err(Failure::new(Kind::Rejected, anyhow!(reason)));
+        }
         let found = progress(client).await?;
         match found {
             Some(found) if found.epoch > before.epoch || known(&found) >= Some(sequence) => {
@@ -90,6 +97,27 @@ pub async fn name(
             }
             _ => tokio::time::sleep(LOOK_EVERY).await,
         }
+    }
+}
+
+/// Why a word for so many seats is refused, where it would be as long as this committee sits.
+fn hopeless(status: &Status, by: &IdentityKey, size: usize) -> Option<String> {
+    let code = metadata_of(status, "code")?.parse().ok()?;
+    let sizes = usize::from(COMMITTEE_MIN)..=usize::from(COMMITTEE_MAX);
+    match RejectCode::from_number(code)? {
+        RejectCode::NoValidator => Some(format!(
+            "{by} does not sit, and only members say who sits next: --identity-keystore takes a member's identity"
+        )),
+        RejectCode::BadEncoding if !sizes.contains(&size) => Some(format!(
+            "the next committee would have {size} members, and a committee has {COMMITTEE_MIN} at least and {COMMITTEE_MAX} at \
+             most: let one --join for each that leaves"
+        )),
+        RejectCode::TooFewStay => Some(
+            "too few members would stay: they must be 2f + 1 of this committee, and a quorum of the next. Let fewer join and leave \
+             in one turn: of four members, change one at a time"
+                .to_owned(),
+        ),
+        _ => None,
     }
 }
 

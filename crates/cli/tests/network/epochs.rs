@@ -95,6 +95,34 @@ fn configure(committee: &Committee, newcomer: &Config, peer: &Peer) {
     }
 }
 
+/// `epoch next` says why a committee cannot be named.
+fn name_in_vain(committee: &Committee, newcomer: &Peer) {
+    let genesis = genesis_file::read(&committee.path("genesis.json")).unwrap();
+    let [one, two] = [1, 2].map(|index| genesis.members[index].identity.to_hex());
+    let joins = newcomer.identity.to_hex();
+    let stranger = genesis.allocations[0].owner.to_hex();
+    let two_for_two = [
+        "--leave", &one, "--leave", &two, "--join", &joins, "--join", &stranger,
+    ];
+    let member = "validator-0/identity.json";
+    for (by, change, reason) in [
+        (member, &["--leave", &one][..], "has 4 at least"),
+        (member, &two_for_two, "one at a time"),
+        ("newcomer/identity.json", &[], "only members say"),
+    ] {
+        let refused = quorate(&["epoch", "next", "--identity-keystore", by])
+            .args(["--endpoint", &committee.public(0)])
+            .args(["--passphrase-file", "passphrase"])
+            .args(change)
+            .current_dir(committee.path(""))
+            .output()
+            .unwrap();
+        let story = String::from_utf8_lossy(&refused.stderr);
+        assert_eq!(refused.status.code(), Some(10), "{story}");
+        assert!(story.contains(reason), "{story}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_chain_goes_on_with_another_committee() {
     let mut committee = Committee::start();
@@ -102,6 +130,7 @@ async fn a_chain_goes_on_with_another_committee() {
     committee.reach(&ALL, 5).await;
 
     let (newcomer, peer) = newcomer(&committee, LEAVER);
+    name_in_vain(&committee, &peer);
     let mut addresses: Vec<String> = (0..3)
         .map(|index| committee.listen(index).peer.to_string())
         .collect();
