@@ -185,7 +185,10 @@ fn print(changed: &Changed, json: bool) -> Result<(), Failure> {
         let counts = format!("epoch {} on", changed.epoch);
         let counts = match changed.registered {
             true => counts,
-            false => format!("{counts}; keep it running until it ends by itself"),
+            false => format!(
+                "{counts}; keep it running until its shards have turned. It ends by itself then, unless it runs with \
+                 --stand-by: stop that one once the next committees certify without it (`quorate epoch status`)"
+            ),
         };
         output::list([
             ("validator", changed.validator.clone()),
