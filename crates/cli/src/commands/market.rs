@@ -91,6 +91,13 @@ impl Market {
                 // Who cannot read it knows the code at least.
                 let Ok(held) = held else { return Err(failure) };
                 let body = &signed.operation.body;
+                if let (Body::Transfer { to, .. }, Some(_)) = (body, &held)
+                    && let Ok(None) = self.entry::<Account>(&EntryKey::Account(*to)).await
+                {
+                    return Err(failure.context(format!(
+                        "the account to be paid, {to}, does not exist: its owner opens it with `quorate tx create-account`"
+                    )));
+                }
                 Err(explain(failure, account, held.as_ref(), body, from_key))
             }
             settled => settled,

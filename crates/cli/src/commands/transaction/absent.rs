@@ -24,11 +24,16 @@ pub(super) async fn explain(
         Body::OpenAccount {
             from, owner, sub, ..
         } => (from, Some(AccountId::derive(owner, *sub))),
-        Body::Send { from, .. } => (from, None),
+        Body::Send { destination, .. } if *destination == trust.key.shard() => {
+            return failure.context(format!(
+                "shard {destination} is the payer's own: leave --to-shard out"
+            ));
+        }
+        Body::Send { from, .. } | Body::SubmitAtomic { from, .. } => (from, None),
         _ => return failure,
     };
     let absent = async |id: &AccountId| {
-        let read = account::read(client, trust, id, None).await;
+        let read = account::read_free(client, trust, id).await;
         read.is_ok_and(|(account, _)| account.is_none())
     };
     if absent(from).await {
@@ -58,8 +63,8 @@ pub(super) async fn explain(
     failure
         .context(format!("the account to be paid, {to}, does not exist"))
         .advise(
-            "Its owner opens it:\n  quorate tx create-account --from-key KEYSTORE\n\
-             Or this payment does, with the owner's public key:\n  --to-new PUBLIC-KEY instead of --to"
+            "This payment opens it, with the owner's public key:\n  --to-new PUBLIC-KEY instead of --to\n\
+             Where accounts have no price, its owner can too:\n  quorate tx create-account --from-key KEYSTORE"
                 .to_owned(),
         )
 }
