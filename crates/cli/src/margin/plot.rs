@@ -60,6 +60,10 @@ pub(super) fn figures(situation: &Situation) -> anyhow::Result<Vec<Figure>> {
 pub(super) fn svg(robust: i128, surplus: i128, figures: &[Figure]) -> String {
     let mut body = String::new();
     let mut top = GAP;
+    if figures.is_empty() {
+        let nothing = "Nothing is held or pending that depends on a price.";
+        text(&mut body, (LEFT, GAP / 2.0), "start", nothing);
+    }
     for figure in figures {
         Panel::new(robust, surplus, figure).draw(&mut body, top);
         top += PANEL + GAP;
@@ -163,6 +167,11 @@ impl Panel {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_picture_without_positions_says_so() {
+        assert!(svg(5, 5, &[]).contains("Nothing is held or pending"));
+    }
 
     /// The lowest points of the lines are M and R.
     #[test]
