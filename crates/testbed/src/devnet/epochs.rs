@@ -105,11 +105,9 @@ impl Epochs {
         Ok(told)
     }
 
-    /// Whether the beacon has issued so many records, if any are asked for.
+    /// Whether the beacon has certified a height, and has issued so many records if any are asked for.
     pub(super) async fn have_come(&self, asked: Option<u64>) -> bool {
-        let Some(asked) = asked else {
-            return true;
-        };
+        let asked = asked.unwrap_or(0);
         let state = self.ask().await;
         state.is_ok_and(|(_, state)| state.record.record().epoch.0 >= asked)
     }
