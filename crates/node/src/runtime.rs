@@ -245,7 +245,8 @@ impl Node {
         let me = loop {
             if waits && !may_sit {
                 let known = (committee.epoch(), term.as_ref());
-                let found = term::stand_by(&config, &genesis, known, &secrets).await?;
+                let found =
+                    term::stand_by(&config, &genesis, known, &secrets, how.lost_disk).await?;
                 (committee, term) = (found.committee.clone(), Some(found));
             }
             let Some(me) = committee.index_of(&own) else {

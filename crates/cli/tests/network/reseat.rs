@@ -142,6 +142,11 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     committee.kill(3);
     config.enrol_at = Some(committee.public(0));
     std::fs::write(&path, config.to_toml()).unwrap();
+    // Its disk may just not be mounted.
+    committee.run_with(3, &["--stand-by"]);
+    until_said(&committee, "start with --lost-disk").await;
+    committee.kill(3);
+    assert!(!config.data_dir.join("keys").exists());
     committee.run_with(3, &["--lost-disk"]);
     until_said(&committee, "enrolled for the next committee").await;
 
@@ -159,7 +164,7 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     until_in_epoch(&committee, &[0, 1, 2], 2).await;
     std::fs::create_dir(&config.data_dir).unwrap();
     std::fs::rename(&first, &keys).unwrap();
-    committee.run_with(3, &["--lost-disk"]);
+    committee.run_with(3, &["--stand-by"]);
     until_said(&committee, "no member has dealings with the share").await;
     until_said(&committee, "enrolled for the next committee").await;
 

@@ -13,7 +13,7 @@ use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::submit::v1::SubmitTransactionRequest;
 use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 use quorate_sync::Term;
-use quorate_types::{Decode, Encode, Genesis, Height, ShardId};
+use quorate_types::{Decode, Encode, Epoch, Genesis, Height, ShardId};
 use tonic::transport::Channel;
 
 use super::error::NodeError;
@@ -30,12 +30,14 @@ const AGAIN_AFTER: u64 = 10;
 /// Enrols while it stands by.
 pub(crate) struct Newcomer<'a> {
     /// Of validators of the chain. One is asked until it fails.
-    channels: Vec<Channel>,
+    channels: Vec<(String, Channel)>,
     genesis: &'a Genesis,
     data_dir: &'a Path,
     identity: &'a IdentitySecret,
     address: String,
     kept: Kept,
+    /// Whether keys that are not here are lost. In a directory that merely is not mounted they are not, and no others may take their place.
+    is_lost: bool,
     /// What people were last told.
     told: Option<String>,
     /// The height at which the validator that is asked took an enrolment.
@@ -49,6 +51,7 @@ impl<'a> Newcomer<'a> {
         config: &'a Config,
         genesis: &'a Genesis,
         secrets: &'a Secrets,
+        is_lost: bool,
     ) -> Result<Option<Self>, NodeError> {
         let own = |shards: &&ShardEndpoints| ShardId(shards.shard) == genesis.shard;
         let own = config.shards.iter().find(own);
@@ -69,12 +72,15 @@ impl<'a> Newcomer<'a> {
             tracing::warn!("this validator cannot enrol: {story}");
             return Ok(None);
         }
+        let channels = remotes.iter().map(Remote::channel);
         Ok(Some(Self {
-            channels: remotes.iter().map(Remote::channel).collect(),
+            channels: endpoints.into_iter().zip(channels).collect(),
             genesis,
             data_dir: &config.data_dir,
             identity: &secrets.identity,
             address,
+            // Whoever has enrolled from here has been through this.
+            is_lost: is_lost || kept.can_open(Epoch(u64::MAX)),
             kept,
             told: None,
             sent: None,
@@ -84,15 +90,15 @@ impl<'a> Newcomer<'a> {
     /// Gives the term that sits, if that `seats` this validator. Otherwise enrols if it must.
     pub(crate) async fn look(&mut self, seats: impl Fn(&Term) -> bool) -> Option<Term> {
         let asked = tokio::time::timeout(ANSWER_TIMEOUT, self.go_on(seats)).await;
-        match asked.unwrap_or_else(|_| Err("cannot enrol: nobody answers in time".into())) {
+        match asked.unwrap_or_else(|_| Err("nobody answers in time".into())) {
             Ok((term, story)) => {
                 self.tell(story);
                 term
             }
             Err(error) => {
+                self.tell(format!("cannot enrol at {}: {error}", self.channels[0].0));
                 self.channels.rotate_left(1);
                 self.sent = None;
-                self.tell(error);
                 None
             }
         }
@@ -109,9 +115,9 @@ impl<'a> Newcomer<'a> {
         &mut self,
         seats: impl Fn(&Term) -> bool,
     ) -> Result<(Option<Term>, String), String> {
-        let mut ledger = LedgerServiceClient::new(self.channels[0].clone());
+        let mut ledger = LedgerServiceClient::new(self.channels[0].1.clone());
         let answer = ledger.get_term(GetTermRequest {}).await;
-        let answer = answer.map_err(|status| format!("cannot enrol: {}", status.message()))?;
+        let answer = answer.map_err(|status| status.message().to_owned())?;
         let answer = answer.into_inner();
         let term = match &answer.term[..] {
             [] => None,
@@ -139,6 +145,11 @@ impl<'a> Newcomer<'a> {
                     "waits until members of the committee name this validator: quorate epoch next --join IDENTITY"
                 }
             });
+        }
+        if sits && !self.is_lost {
+            return Ok(
+                "this validator sits, and its data directory is empty: correct `data_dir`, or, if that is lost, start with --lost-disk",
+            );
         }
         let opens =
             |seat: &Seat| seat.identity == own && self.kept.has_encryption(&seat.encryption_key);
@@ -180,9 +191,9 @@ impl<'a> Newcomer<'a> {
                 transaction: duty.to_bytes().into(),
                 ..SubmitTransactionRequest::default()
             };
-            let mut service = SubmitServiceClient::new(self.channels[0].clone());
+            let mut service = SubmitServiceClient::new(self.channels[0].1.clone());
             let submitted = service.submit_transaction(request).await;
-            submitted.map_err(|status| format!("not enrolled yet: {}", status.message()))?;
+            submitted.map_err(|status| status.message().to_owned())?;
             self.sent = Some(progress.height);
         }
         Ok("enrols for the next committee")

@@ -41,6 +41,7 @@ pub(crate) async fn stand_by(
     genesis: &Genesis,
     (known, term): (Epoch, Option<&Term>),
     secrets: &Secrets,
+    lost_disk: bool,
 ) -> Result<Term, NodeError> {
     let word = Word::spread(config, genesis, term, secrets).await?;
     let mut peers = peers(config, genesis, secrets)?;
@@ -53,11 +54,12 @@ pub(crate) async fn stand_by(
         let committee = &term.committee;
         committee.epoch() > known && may_sit(committee, kept.as_ref(), secrets)
     };
-    let mut newcomer = Newcomer::new(config, genesis, secrets)?;
-    if newcomer.is_none() && secrets.share.is_none() {
+    let mut newcomer = Newcomer::new(config, genesis, secrets, lost_disk || term.is_some())?;
+    // Who comes by hand brings its share.
+    if newcomer.is_none() && (secrets.share.is_none() || term.is_some()) {
         tracing::warn!(
-            "this validator cannot enrol, and has no share: set `enrol_at` in its configuration to the public listener of a member, and \
-             start it again"
+            "this validator cannot enrol, and `quorate epoch next` gives it no share: set `enrol_at` in its configuration to the public \
+             listener of a member, and start it again"
         );
     }
     let rules = RulesNumber::NEWEST;
