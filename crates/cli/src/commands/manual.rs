@@ -20,8 +20,7 @@ pub(crate) fn completion(shell: Shell) -> Result<(), Failure> {
 }
 
 pub(crate) fn pages(dir: &Path) -> Result<(), Failure> {
-    std::fs::create_dir_all(dir)
-        .and_then(|()| clap_mangen::generate_to(Cli::command(), dir))
+    clap_mangen::generate_to(Cli::command(), dir)
         .with_context(|| format!("cannot write manual pages to {}", dir.display()))
         .or_fail(Kind::File)
 }
