@@ -42,9 +42,9 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
         }
         Err(error) => found.push(Finding::fail("genesis", error.to_string())),
     }
-    let awaits_share = config.enrol_at.is_some() && share::is_missing(config);
+    let awaits_share = awaits_share(config);
     if awaits_share {
-        let says = "there is none: with --stand-by the validator enrols, and gets one with the turn that names it";
+        let says = "there is none: a newcomer enrols for one with --stand-by, a member that has lost its own with --lost-disk";
         found.push(Finding::warn("share", says));
     }
     let mut read = |about, path: &Path| {
@@ -90,6 +90,11 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
         }
     }
     known
+}
+
+/// Whether there is no share, and somewhere to enrol for one.
+fn awaits_share(config: &Config) -> bool {
+    config.enrol_at.is_some() && share::is_missing(config)
 }
 
 /// The key stores that can be read.
@@ -186,7 +191,7 @@ fn outside(
         .into_iter()
         .flatten()
         .any(|share| seat::is_taken(share));
-    found.push(if comes || config.enrol_at.is_some() {
+    found.push(if comes || awaits_share(config) {
         let says = format!(
             "not in the committee of epoch {epoch} yet: start with --stand-by, and it takes its seat in the next one"
         );
