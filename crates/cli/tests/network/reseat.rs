@@ -177,6 +177,9 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
             .success()
     };
     until("it takes part", || committee.log(3), async || is_ready()).await;
+    // It proposes only above the rounds that the others had reached, and until then it takes all of them.
+    let height = committee.highest(&ALL).await;
+    committee.reach(&ALL, height + 20).await;
     committee.require_no_evidence().await;
     // Nothing is certified without its share from here on.
     committee.kill(0);
