@@ -8,7 +8,7 @@ use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::tell;
-use quorate_files::config::Config;
+use quorate_files::config::{Config, ConfigError};
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, PublicKey};
 use quorate_node::database::{self, Check, DatabaseError, Directory, FileSummary, Part};
@@ -193,13 +193,34 @@ struct ShownFreed {
     tables_bytes_after: u64,
 }
 
+/// The file was read and is sound, so what is out of its range comes from an option.
+fn blame_option(error: ConfigError) -> anyhow::Error {
+    let (option, found, least) = match error {
+        ConfigError::Range {
+            key: "pruning.receipt_heights",
+            found,
+            least,
+            ..
+        } => ("--keep-heights", found, least),
+        ConfigError::Range {
+            key: "pruning.log_rounds",
+            found,
+            least,
+            ..
+        } => ("--keep-rounds", found, least),
+        other => return other.into(),
+    };
+    anyhow!("{option} is {found}: it must be at least {least}, or 0 to keep all")
+}
+
 fn prune(args: &DbPruneArgs, json: bool) -> Result<(), Failure> {
     let mut place = Place::read(&args.config)?;
     let keep = &mut place.config.pruning;
     keep.receipt_heights = args.keep_heights.unwrap_or(keep.receipt_heights);
     keep.log_rounds = args.keep_rounds.unwrap_or(keep.log_rounds);
     keep.log_bytes = args.keep_log_bytes.unwrap_or(keep.log_bytes);
-    place.config.check(&args.config).or_fail(Kind::Usage)?;
+    let checked = place.config.check(&args.config);
+    checked.map_err(blame_option).or_fail(Kind::Usage)?;
     let freed = database::prune(&place.directory(), &place.config.pruning, &mut told());
     let freed = freed.map_err(failed)?;
     let shown = ShownFreed {

@@ -43,6 +43,7 @@ async fn a_directory_is_checked_written_out_and_read_in() {
     );
     let (code, _, story) = db(&["prune", "--config", &config, "--keep-heights", "5"]);
     assert_eq!(code, Some(2), "{story}");
+    assert!(story.contains("--keep-heights is 5"), "{story}");
     let (code, freed, story) = db(&["prune", "--config", &config, "--json"]);
     assert_eq!(code, Some(0), "{freed}{story}");
 
