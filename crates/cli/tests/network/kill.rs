@@ -1,5 +1,7 @@
 //! kill -9: of one validator under load, and of all.
 
+use quorate_files::config::Config;
+
 use crate::committee::{Committee, ended, finished, until};
 use crate::feeder::Feeder;
 
@@ -141,6 +143,31 @@ async fn a_validator_that_lost_its_disk_comes_back_and_repeats_nothing() {
         .await;
     }
     committee.require_no_evidence().await;
+}
+
+/// Rounds are slow here, so that the others are still below the first one in which it may propose when they have answered.
+#[tokio::test(flavor = "multi_thread")]
+async fn another_member_may_stop_as_soon_as_one_that_lost_its_disk_is_ready() {
+    let mut committee = Committee::lay_out();
+    for index in ALL {
+        let mut config = Config::read(&committee.config(index)).unwrap();
+        config.pacing.idle_interval_ms = 600;
+        std::fs::write(committee.config(index), config.to_toml()).unwrap();
+        committee.run(index);
+    }
+    committee.reach(&ALL, 1).await;
+    committee.kill(2);
+    std::fs::remove_dir_all(committee.path("validator-2/data")).unwrap();
+    committee.run_with(2, &["--lost-disk"]);
+    let admin = format!("http://{}", committee.listen(2).admin);
+    let is_ready = async || {
+        let status = finished(&["status", "--ready", "--admin", &admin]);
+        status.status.success()
+    };
+    until("it is ready", || committee.log(2), is_ready).await;
+    committee.kill(0);
+    let height = committee.highest(&[1, 2, 3]).await;
+    committee.reach(&[1, 2, 3], height + 4).await;
 }
 
 /// The highest round of validator 2's own blocks.

@@ -31,6 +31,8 @@ pub(crate) enum Wait {
     Heights(u64),
     /// Peers have not said yet which of its blocks they have.
     Word,
+    /// It had forgotten something, and has made no block since: the committee still does without it.
+    OwnBlock,
     /// No height was certified since the start.
     FirstHeight,
     /// None was for so many seconds.
@@ -45,6 +47,7 @@ impl fmt::Display for Wait {
             Self::Peers { missing, absent } => write!(f, "{missing} of {absent} peers"),
             Self::Heights(behind) => write!(f, "{behind} heights that others have certified"),
             Self::Word => f.write_str("peers to say which of its blocks they have"),
+            Self::OwnBlock => f.write_str("the others to pass the rounds that it may have signed"),
             Self::FirstHeight => f.write_str("the first height to be certified since its start"),
             Self::NextHeight(seconds) => write!(
                 f,
@@ -57,6 +60,7 @@ impl fmt::Display for Wait {
 /// What readiness is derived from, besides the connections and the disk.
 pub(crate) struct Vitals {
     may_propose: AtomicBool,
+    has_rejoined: AtomicBool,
     /// How many others must be there.
     others_needed: AtomicUsize,
     /// When a height was last certified here, in microseconds since the start; 0 if none was.
@@ -69,6 +73,7 @@ impl Vitals {
     pub(crate) fn new(committee: &Committee) -> Self {
         Self {
             may_propose: AtomicBool::new(false),
+            has_rejoined: AtomicBool::new(false),
             others_needed: AtomicUsize::new(usize::from(committee.quorum()) - 1),
             certified: AtomicU64::new(0),
             told: committee.indices().map(|_| AtomicU64::new(0)).collect(),
@@ -79,6 +84,8 @@ impl Vitals {
     pub(crate) fn note(&self, validator: &Validator) {
         let (may_propose, needed) = (validator.may_propose(), validator.others_needed());
         self.may_propose.store(may_propose, Ordering::Relaxed);
+        let has_rejoined = validator.has_rejoined();
+        self.has_rejoined.store(has_rejoined, Ordering::Relaxed);
         self.others_needed.store(needed, Ordering::Relaxed);
     }
 
@@ -132,6 +139,9 @@ impl Shared {
         }
         if !self.vitals.may_propose() {
             return Some(Wait::Word);
+        }
+        if !self.vitals.has_rejoined.load(Ordering::Relaxed) {
+            return Some(Wait::OwnBlock);
         }
         let last = self.vitals.certified.load(Ordering::Relaxed);
         if last == 0 {
