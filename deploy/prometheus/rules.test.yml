@@ -89,6 +89,20 @@ tests:
               summary: a runs, but takes no part
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratenotready
 
+  - name: of two that stand by, one is missed by its committee
+    interval: 30s
+    input_series:
+      - { series: 'quorate_seat_empty{instance="a"}', values: "1x20" }
+      - { series: 'quorate_seat_empty{instance="b"}', values: "0x20" }
+    alert_rule_test:
+      - alertname: QuorateNotReady
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: a runs, but takes no part
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratenotready
+
   - name: certificates fall behind, evidence turns up, clients are about to be refused
     interval: 30s
     input_series:

@@ -49,7 +49,7 @@ groups:
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratepeerlost
 
       - alert: QuorateNotReady
-        expr: quorate_ready == 0
+        expr: quorate_ready == 0 or quorate_seat_empty == 1
         for: 5m
         labels:
           severity: warning

@@ -15,12 +15,14 @@ use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifier
 use quorate_console::client::{Client, within};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse};
+use quorate_rpc::common::v1::ErrorReason;
+use quorate_rpc::reason_of;
 use serde::Deserialize;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::args::TopArgs;
 use screen::Screen;
-use seen::Network;
+use seen::{Absence, Network};
 
 /// How often each validator is asked.
 const EVERY: Duration = Duration::from_secs(1);
@@ -32,7 +34,7 @@ const LOOK: Duration = Duration::from_millis(100);
 /// What happens besides keys.
 enum News {
     /// What the validator with this place in the list says, or why it says nothing.
-    Answer(usize, Result<Box<GetStatusResponse>, String>),
+    Answer(usize, Result<Box<GetStatusResponse>, Absence>),
     /// The process is told to end.
     End,
 }
@@ -118,20 +120,23 @@ async fn ask(place: usize, admin: String, news: Sender<News>) {
 }
 
 /// What it says, or in a few words why it does not.
-async fn status(client: &mut Option<Client>, admin: &str) -> Result<GetStatusResponse, String> {
+async fn status(client: &mut Option<Client>, admin: &str) -> Result<GetStatusResponse, Absence> {
     let client = match client {
         Some(client) => client,
         None => {
             let connected = Client::connect(admin).await.map_err(|failure| {
                 let story = failure.to_string();
-                story.rsplit(": ").next().unwrap_or_default().to_owned()
+                Absence::Silent(story.rsplit(": ").next().unwrap_or_default().to_owned())
             });
             client.insert(connected?)
         }
     };
     let request = within(GetStatusRequest {}, DEADLINE);
     let answer = client.admin().get_status(request).await;
-    let answer = answer.map_err(|status| status.message().to_owned())?;
+    let answer = answer.map_err(|status| match reason_of(&status) {
+        Some(ErrorReason::StandingBy) => Absence::StandsBy(status.message().to_owned()),
+        _ => Absence::Silent(status.message().to_owned()),
+    })?;
     Ok(answer.into_inner())
 }
 

@@ -25,6 +25,7 @@ mod randomness;
 mod serve;
 mod settlement;
 mod source;
+mod standing_by;
 mod stream;
 mod submit;
 mod sync;
@@ -51,3 +52,5 @@ pub use submit::{BATCH_TRANSACTIONS_MAX, SubmitApi};
 pub use sync::{RANDOM_ROUNDS_MAX, SyncApi, SyncSource};
 
 pub(crate) use drain::until_drained;
+pub(crate) use serve::serve_standing_by;
+pub(crate) use standing_by::StandingByApi;

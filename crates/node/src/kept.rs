@@ -222,6 +222,11 @@ impl Kept {
     }
 }
 
+/// Whether a validator has made keys for itself in a data directory.
+pub(crate) fn has_keys(data_dir: &Path) -> bool {
+    fs::read_dir(data_dir.join(DIRECTORY)).is_ok_and(|mut keys| keys.next().is_some())
+}
+
 /// The shares that a validator has made for itself.
 #[inline]
 pub(crate) fn shares(data_dir: &Path) -> Vec<PathBuf> {

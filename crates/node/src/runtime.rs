@@ -41,6 +41,7 @@ mod rival;
 mod room;
 mod seats;
 mod shared;
+mod standing_by;
 mod store;
 mod submit;
 mod sync;
@@ -244,7 +245,7 @@ impl Node {
         let mut secrets = secrets;
         let me = loop {
             if waits && !may_sit {
-                let known = (committee.epoch(), term.as_ref());
+                let known = (&committee, term.as_ref());
                 let found =
                     term::stand_by(&config, &genesis, known, &secrets, how.lost_disk).await?;
                 (committee, term) = (found.committee.clone(), Some(found));
@@ -601,18 +602,25 @@ impl Node {
     }
 }
 
-/// The committee that sits as far as a data directory knows, unless a validator would refuse to start for what stands there, or does
+/// The committee that sits as far as a data directory knows; and why a validator would refuse to start for what stands there, or does
 /// not. Nothing is changed.
 ///
 /// # Errors
-/// [`NodeError`].
-pub fn sitting(config: &Config, genesis: &Genesis) -> Result<Committee, NodeError> {
-    rival::check(&config.data_dir, None)?;
+/// [`NodeError`] if the directory does not tell who sits.
+pub fn sitting(
+    config: &Config,
+    genesis: &Genesis,
+) -> Result<(Committee, Option<NodeError>), NodeError> {
     let (committee, term) = present(&config.data_dir, genesis)?;
-    if term.is_none() {
-        started::check(config, false)?;
+    let mut refusal = rival::check(&config.data_dir, None)
+        .err()
+        .map(NodeError::from);
+    // Who has enrolled for a share in the place of a lost one has said that its disk is lost.
+    let has_enrolled = crate::share::is_missing(config) && crate::kept::has_keys(&config.data_dir);
+    if refusal.is_none() && term.is_none() && !has_enrolled {
+        refusal = started::check(config, false).err().map(NodeError::from);
     }
-    Ok(committee)
+    Ok((committee, refusal))
 }
 
 /// A number that no other process has.

@@ -6,8 +6,8 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use quorate_types::{
-    AccountId, CeremonyId, ChainId, CodecError, Epoch, Height, RandomRound, RejectCode, Round,
-    ShardId, TransactionId,
+    AccountId, CeremonyId, ChainId, CodecError, Epoch, Height, IdentityKey, RandomRound,
+    RejectCode, Round, ShardId, TransactionId,
 };
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
@@ -235,6 +235,14 @@ impl Fault {
     pub fn not_ready(retry: Duration) -> Self {
         let message = "the node cannot answer yet";
         Self::new(Code::Unavailable, ErrorReason::NotReady, message).retry_after(retry)
+    }
+
+    /// The validator has no seat, or no share for it. `story` tells people how it stands.
+    #[must_use]
+    pub fn standing_by(chain: &ChainId, identity: &IdentityKey, story: &str) -> Self {
+        Self::new(Code::Unavailable, ErrorReason::StandingBy, story.to_owned())
+            .with("chain_id", chain)
+            .with("identity", identity)
     }
 
     /// The node goes down.

@@ -33,7 +33,7 @@ pub(crate) async fn run(args: DoctorArgs, json: bool) -> Result<(), Failure> {
     }
     let mut found = Vec::new();
     let known = files::look(&config, &mut found);
-    let runs = listeners::look(&config, &mut found);
+    let runs = listeners::look(&config, &known, &mut found).await;
     peers::look(&config, &known, runs, &mut found).await;
     shards::look(&config, &known, &mut found).await;
     found.extend(disk::look(&config));

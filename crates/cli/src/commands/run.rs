@@ -19,6 +19,7 @@ use crate::log;
 use crate::supervisor::Supervisor;
 
 const NO_SHARE: &str = "this validator has no share (a newcomer waits for one with --stand-by; a member that has lost its own, with --lost-disk)";
+const BY_OPERATOR: &str = "the operator asked for it";
 
 pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut written = Config::read(&args.config).or_fail(Kind::File)?;
@@ -166,11 +167,11 @@ async fn run_once(
         reason = stop.asked() => return Ok(End::Asked(reason)),
         never = supervisor.starting() => match never {},
     };
-    if let Err(NodeError::Left { .. }) = started {
-        return Ok(End::Left);
-    }
-    if let Err(NodeError::TermOver { .. }) = started {
-        return Ok(End::TooLate);
+    match started {
+        Err(NodeError::Left { .. }) => return Ok(End::Left),
+        Err(NodeError::TermOver { .. }) => return Ok(End::TooLate),
+        Err(NodeError::StopRequested) => return Ok(End::Asked(BY_OPERATOR)),
+        _ => {}
     }
     let mut node = started.map_err(|error| {
         let kind = kind_of(&error, Kind::Start);
@@ -193,7 +194,7 @@ async fn run_once(
     let waits_for = node.waits_for();
     let ended = tokio::select! {
         never = supervisor.attend(waits_for) => match never {},
-        ended = node.wait() => ended.map_or(Ok("the operator asked for it"), Err),
+        ended = node.wait() => ended.map_or(Ok(BY_OPERATOR), Err),
         reason = stop.asked() => Ok(reason),
     };
     match ended {

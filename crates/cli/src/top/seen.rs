@@ -27,8 +27,8 @@ pub(super) struct Member {
     pub(super) name: String,
     /// What it last said.
     pub(super) status: Option<GetStatusResponse>,
-    /// Whether it does not answer now.
-    pub(super) silent: bool,
+    /// Why it says nothing now.
+    pub(super) absence: Option<Absence>,
     /// Certified heights a second, the newest last.
     pub(super) heights: VecDeque<f64>,
     /// Transactions a second.
@@ -36,6 +36,13 @@ pub(super) struct Member {
     answered: Option<Instant>,
     /// Peers whose loss was told.
     lost: BTreeSet<u32>,
+}
+
+/// Why a validator tells no status, with what is said of that.
+#[derive(PartialEq, Eq)]
+pub(super) enum Absence {
+    Silent(String),
+    StandsBy(String),
 }
 
 /// Something that people should know.
@@ -51,7 +58,7 @@ impl Network {
         let members = names.map(|name| Member {
             name,
             status: None,
-            silent: false,
+            absence: None,
             heights: VecDeque::new(),
             transactions: 0.0,
             answered: None,
@@ -76,7 +83,7 @@ impl Network {
         &mut self,
         place: usize,
         now: Instant,
-        answer: Result<GetStatusResponse, String>,
+        answer: Result<GetStatusResponse, Absence>,
     ) {
         if self.paused {
             return;
@@ -84,7 +91,7 @@ impl Network {
         let member = &mut self.members[place];
         let news = match answer {
             Ok(status) => member.answer(now, status),
-            Err(cause) => member.miss(&cause),
+            Err(absence) => member.miss(absence),
         };
         for (text, good) in news {
             let text = format!("{} {text}", member.name);
@@ -113,7 +120,7 @@ impl Network {
 impl Member {
     /// Whether it takes part, by its own word.
     pub(super) fn is_ready(&self) -> bool {
-        !self.silent
+        self.absence.is_none()
             && self
                 .status
                 .as_ref()
@@ -123,8 +130,10 @@ impl Member {
     /// What is new, and whether it is good.
     fn answer(&mut self, now: Instant, status: GetStatusResponse) -> Vec<(String, bool)> {
         let mut news = Vec::new();
-        if std::mem::take(&mut self.silent) {
-            news.push(("answers again".into(), true));
+        match self.absence.take() {
+            Some(Absence::Silent(_)) => news.push(("answers again".into(), true)),
+            Some(Absence::StandsBy(_)) => news.push(("has a seat".into(), true)),
+            None => {}
         }
         let before = self.status.take().unwrap_or_default();
         if let Some(answered) = self.answered.replace(now) {
@@ -160,14 +169,17 @@ impl Member {
         news
     }
 
-    fn miss(&mut self, cause: &str) -> Vec<(String, bool)> {
+    fn miss(&mut self, absence: Absence) -> Vec<(String, bool)> {
         self.transactions = 0.0;
         self.note_heights(0.0);
-        if std::mem::replace(&mut self.silent, true) {
-            return Vec::new();
-        }
-        let cause = short_cause(cause);
-        vec![(format!("does not answer: {cause}"), false)]
+        let news = match (&self.absence, &absence) {
+            (Some(Absence::Silent(_)), Absence::Silent(_)) => None,
+            (Some(before), _) if *before == absence => None,
+            (_, Absence::Silent(cause)) => Some(format!("does not answer: {}", short_cause(cause))),
+            (_, Absence::StandsBy(story)) => Some(format!("stands by: {story}")),
+        };
+        self.absence = Some(absence);
+        news.into_iter().map(|news| (news, false)).collect()
     }
 
     fn note_heights(&mut self, rate: f64) {

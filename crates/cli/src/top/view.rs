@@ -8,7 +8,7 @@ use quorate_console::output::grouped;
 use quorate_rpc::admin::v1::GetStatusResponse;
 
 use super::line::Line;
-use super::seen::{Member, Network, Warning, is_up};
+use super::seen::{Absence, Member, Network, Warning, is_up};
 
 /// Columns of the curve of heights.
 const CURVE: usize = 20;
@@ -118,11 +118,12 @@ fn table(network: &Network, width: usize) -> Vec<Line> {
 }
 
 fn row(member: &Member, newest: u64, most: f64) -> Vec<Line> {
-    let state = match (member.silent, &member.status) {
-        (true, _) => Line::colored("does not answer", BAD),
-        (false, None) => Line::colored("is being asked", DIM),
-        (false, Some(status)) if status.waits_for.is_empty() => Line::colored("ready", GOOD),
-        (false, Some(status)) => Line::colored(format!("waits for {}", status.waits_for), BAD),
+    let state = match (&member.absence, &member.status) {
+        (Some(Absence::Silent(_)), _) => Line::colored("does not answer", BAD),
+        (Some(Absence::StandsBy(_)), _) => Line::colored("stands by", DIM),
+        (None, None) => Line::colored("is being asked", DIM),
+        (None, Some(status)) if status.waits_for.is_empty() => Line::colored("ready", GOOD),
+        (None, Some(status)) => Line::colored(format!("waits for {}", status.waits_for), BAD),
     };
     let name = Line::plain(&member.name);
     let Some(status) = &member.status else {
@@ -140,7 +141,7 @@ fn row(member: &Member, newest: u64, most: f64) -> Vec<Line> {
         Line::colored(curve(&member.heights, most), Color::DarkCyan),
         Line::plain(format!("{:.0}", member.transactions)),
         Line::plain(version),
-        if member.silent {
+        if member.absence.is_some() {
             Line::default()
         } else {
             sees(status)

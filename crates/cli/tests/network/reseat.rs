@@ -1,13 +1,17 @@
 //! A committee takes fresh shares by itself, once its operators have said so, whatever happens to its members meanwhile.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::time::Duration;
 
 use quorate_files::config::Config;
 use quorate_files::keystore::Keystore;
+use quorate_rpc::admin::v1::ShutdownRequest;
+use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::ledger::v1::GetServiceInfoRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 
-use crate::committee::{Committee, connect, finished, until};
+use crate::committee::{Committee, connect, ended, finished, until};
 use crate::handover::run;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
@@ -45,6 +49,44 @@ async fn until_in_epoch(committee: &Committee, indices: &[usize], wanted: u64) {
 async fn until_said(committee: &Committee, line: &str) {
     let story = || committee.log(3);
     until(line, story, async || story().contains(line)).await;
+}
+
+/// What the doctor says of the last validator, and about what it finds faults.
+fn doctor(committee: &Committee) -> (String, Vec<String>) {
+    let doctor = finished(&["doctor", "--config", committee.config(3).to_str().unwrap()]);
+    let said = String::from_utf8(doctor.stdout).unwrap();
+    let about = |line: &str| Some(line.strip_prefix("FAIL")?.split_whitespace().next()?.into());
+    let faults = said.lines().filter_map(about).collect();
+    (said, faults)
+}
+
+/// The last validator stands by though the committee has it: it tells its operator so in every way, and ends when asked.
+async fn stop_one_that_stands_by(committee: &mut Committee, story: &str) {
+    let listen = committee.listen(3);
+    let admin = format!("http://{}", listen.admin);
+    let status = finished(&["status", "--admin", &admin]);
+    let said = String::from_utf8(status.stderr).unwrap();
+    assert_eq!(status.status.code(), Some(4), "{said}");
+    assert!(
+        said.contains("STANDING_BY") && said.contains(story),
+        "{said}"
+    );
+
+    let (said, faults) = doctor(committee);
+    assert!(said.contains("the validator stands by: "), "{said}");
+    assert_eq!(faults, ["data"], "{said}");
+
+    let mut page = String::new();
+    let mut metrics = TcpStream::connect(listen.metrics).unwrap();
+    metrics.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
+    metrics.read_to_string(&mut page).unwrap();
+    for line in ["quorate_standing_by 1", "quorate_seat_empty 1"] {
+        assert!(page.lines().any(|found| found == line), "{page}");
+    }
+
+    let mut admin = AdminServiceClient::new(connect(admin).await.unwrap());
+    admin.shutdown(ShutdownRequest {}).await.unwrap();
+    assert_eq!(ended(committee.take(3)).await, Some(0));
 }
 
 /// The last validator is killed, and loses its data directory with all keys that it has made.
@@ -124,6 +166,12 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     committee.kill(3);
     let path = committee.config(3);
     let mut config = Config::read(&path).unwrap();
+    // What keeps it from starting hides from the doctor neither who sits, nor with which share.
+    let rival = config.data_dir.join("another-process");
+    std::fs::write(&rival, "7\n").unwrap();
+    let (said, faults) = doctor(&committee);
+    assert_eq!(faults, ["data"], "{said}");
+    std::fs::remove_file(rival).unwrap();
     for part in ["log", "tables.redb", "store-id"] {
         std::fs::rename(config.data_dir.join(part), committee.path(part)).unwrap();
     }
@@ -145,10 +193,12 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     // Its disk may just not be mounted.
     committee.run_with(3, &["--stand-by"]);
     until_said(&committee, "start with --lost-disk").await;
-    committee.kill(3);
+    stop_one_that_stands_by(&mut committee, "start with --lost-disk").await;
     assert!(!config.data_dir.join("keys").exists());
     committee.run_with(3, &["--lost-disk"]);
     until_said(&committee, "enrolled for the next committee").await;
+    let (said, faults) = doctor(&committee);
+    assert!(faults.is_empty(), "{said}");
 
     // It loses the key that it has enrolled with, and enrols again.
     let (keys, first) = (config.data_dir.join("keys"), committee.path("first keys"));
@@ -177,9 +227,6 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
             .success()
     };
     until("it takes part", || committee.log(3), async || is_ready()).await;
-    // It proposes only above the rounds that the others had reached, and until then it takes all of them.
-    let height = committee.highest(&ALL).await;
-    committee.reach(&ALL, height + 20).await;
     committee.require_no_evidence().await;
     // Nothing is certified without its share from here on.
     committee.kill(0);

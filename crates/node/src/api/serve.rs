@@ -27,6 +27,7 @@ use super::ledger::LedgerApi;
 use super::metered::metered;
 use super::settlement::SettlementApi;
 use super::source::{LedgerView, Operator, Submitter};
+use super::standing_by::StandingByApi;
 use super::submit::SubmitApi;
 use crate::net::{
     ClientListener, Clients, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, ServeError, attended,
@@ -161,6 +162,17 @@ pub async fn serve_admin<V: LedgerView, O: Operator>(
         services(health, &names)?.add_service(AdminApi::new(view, operator).into_server());
     let drain = Drain::default();
     serve_grpc(operators(listener), services, &drain, shutdown).await
+}
+
+/// Serves operators of a validator that stands by until `shutdown` resolves and the running calls are over.
+pub(crate) async fn serve_standing_by(
+    listener: ClientListener,
+    api: StandingByApi,
+    shutdown: impl Future<Output = ()> + Send,
+) -> Result<(), ServeError> {
+    let names = [admin::v1::admin_service_server::SERVICE_NAME];
+    let services = services(&Health::new().await, &names)?.add_service(api.into_server());
+    serve_grpc(operators(listener), services, &Drain::default(), shutdown).await
 }
 
 /// Serves operators of a member of a ceremony until `shutdown` resolves and the running calls are over.

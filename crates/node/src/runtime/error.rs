@@ -144,6 +144,9 @@ pub enum NodeError {
         /// Its epoch.
         epoch: quorate_types::Epoch,
     },
+    /// The operator has asked for the end of a validator that stands by.
+    #[error("the operator asked for the end")]
+    StopRequested,
     /// The committee's term ended. Start again: the next one sits, with this validator or without it.
     #[error("the committee's term ended: that of epoch {epoch} sits")]
     TermOver {

@@ -23,6 +23,7 @@ use tokio_util::sync::CancellationToken;
 use super::error::NodeError;
 use super::seats::{Applicant, Pieces, address_of, kept, pieces, remember, share_of};
 use super::shared::Shared;
+use super::standing_by::StandingBy;
 use super::term;
 use crate::carrier::{Draws, Remote, reach};
 use crate::kept::Kept;
@@ -43,8 +44,8 @@ pub(crate) struct Founder {
     data_dir: PathBuf,
     rules: RulesNumber,
     looks: usize,
-    /// What people were last told.
-    told: Option<String>,
+    /// What people were last told, while the shard is lost.
+    told: Option<&'static str>,
 }
 
 impl Founder {
@@ -91,16 +92,16 @@ impl Founder {
     pub(crate) async fn look(&mut self) {
         self.looks += 1;
         match self.go_on().await {
-            Ok(None) => {}
+            Ok(None) => self.told = None,
             Ok(Some(story)) => self.tell(story),
             Err(error) => tracing::debug!(%error, "the beacon is not heard of this shard"),
         }
     }
 
-    fn tell(&mut self, story: &str) {
-        if self.told.as_deref() != Some(story) {
+    fn tell(&mut self, story: &'static str) {
+        if self.told != Some(story) {
             tracing::info!(shard = %self.shard, "{story}");
-            self.told = Some(story.to_owned());
+            self.told = Some(story);
         }
     }
 
@@ -316,10 +317,11 @@ impl Shared {
 }
 
 /// Looks at the beacon now and then, while a validator waits for a seat.
-pub(super) async fn look_now_and_then(founder: &mut Option<Founder>) {
+pub(super) async fn look_now_and_then(founder: &mut Option<Founder>, shown: &StandingBy) {
     match founder {
         Some(founder) => loop {
             founder.look().await;
+            shown.tell_of_lost_shard(founder.told);
             tokio::time::sleep(PAUSE).await;
         },
         None => std::future::pending().await,

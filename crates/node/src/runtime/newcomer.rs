@@ -18,6 +18,7 @@ use tonic::transport::Channel;
 
 use super::error::NodeError;
 use super::seats::{ANSWER_TIMEOUT, Applicant, address_of, kept, remember};
+use super::standing_by::StandingBy;
 use super::term;
 use crate::carrier::{Remote, reach};
 use crate::kept::Kept;
@@ -38,8 +39,8 @@ pub(crate) struct Newcomer<'a> {
     kept: Kept,
     /// Whether keys that are not here are lost. In a directory that merely is not mounted they are not, and no others may take their place.
     is_lost: bool,
-    /// What people were last told.
-    told: Option<String>,
+    /// How many that were asked have failed, one after the other.
+    failed: usize,
     /// The height at which the validator that is asked took an enrolment.
     sent: Option<Height>,
 }
@@ -82,32 +83,34 @@ impl<'a> Newcomer<'a> {
             // Whoever has enrolled from here has been through this.
             is_lost: is_lost || kept.can_open(Epoch(u64::MAX)),
             kept,
-            told: None,
+            failed: 0,
             sent: None,
         }))
     }
 
     /// Gives the term that sits, if that `seats` this validator. Otherwise enrols if it must.
-    pub(crate) async fn look(&mut self, seats: impl Fn(&Term) -> bool) -> Option<Term> {
+    pub(crate) async fn look(
+        &mut self,
+        seats: impl Fn(&Term) -> bool,
+        shown: &StandingBy,
+    ) -> Option<Term> {
         let asked = tokio::time::timeout(ANSWER_TIMEOUT, self.go_on(seats)).await;
         match asked.unwrap_or_else(|_| Err("nobody answers in time".into())) {
             Ok((term, story)) => {
-                self.tell(story);
+                self.failed = 0;
+                shown.tell(&story);
                 term
             }
             Err(error) => {
-                self.tell(format!("cannot enrol at {}: {error}", self.channels[0].0));
+                self.failed = self.failed.saturating_add(1);
+                // Each is named once, however long all of them fail.
+                if self.failed <= self.channels.len() {
+                    shown.tell(&format!("cannot enrol at {}: {error}", self.channels[0].0));
+                }
                 self.channels.rotate_left(1);
                 self.sent = None;
                 None
             }
-        }
-    }
-
-    fn tell(&mut self, story: String) {
-        if self.told.as_ref() != Some(&story) {
-            tracing::info!(identity = %self.identity.public(), "{story}");
-            self.told = Some(story);
         }
     }
 

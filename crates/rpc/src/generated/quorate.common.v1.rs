@@ -130,6 +130,9 @@ pub enum ErrorReason {
     NoRandomness = 35,
     /// OUT_OF_RANGE: the round of randomness is not due, or late. Metadata `newest`.
     RandomRoundNotReached = 36,
+    /// UNAVAILABLE: the validator waits for a seat, or for a share; the message says how it stands. Metadata `chain_id` and `identity`,
+    /// in hexadecimal.
+    StandingBy = 37,
 }
 impl ErrorReason {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -175,6 +178,7 @@ impl ErrorReason {
             Self::UnknownCall => "ERROR_REASON_UNKNOWN_CALL",
             Self::NoRandomness => "ERROR_REASON_NO_RANDOMNESS",
             Self::RandomRoundNotReached => "ERROR_REASON_RANDOM_ROUND_NOT_REACHED",
+            Self::StandingBy => "ERROR_REASON_STANDING_BY",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -217,6 +221,7 @@ impl ErrorReason {
             "ERROR_REASON_UNKNOWN_CALL" => Some(Self::UnknownCall),
             "ERROR_REASON_NO_RANDOMNESS" => Some(Self::NoRandomness),
             "ERROR_REASON_RANDOM_ROUND_NOT_REACHED" => Some(Self::RandomRoundNotReached),
+            "ERROR_REASON_STANDING_BY" => Some(Self::StandingBy),
             _ => None,
         }
     }

@@ -34,11 +34,12 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
     match genesis_file::read(&config.genesis) {
         Ok(genesis) => {
             // Whatever keeps it from starting, the others can be looked at.
-            let committee = sitting(config, &genesis).or_else(|error| {
-                found.push(Finding::fail("data", error.to_string()));
-                genesis.committee()
-            });
-            known.chain = committee.ok().map(|committee| (genesis, committee));
+            let (committee, refusal) = match sitting(config, &genesis) {
+                Ok((committee, refusal)) => (Some(committee), refusal),
+                Err(error) => (genesis.committee().ok(), Some(error)),
+            };
+            found.extend(refusal.map(|error| Finding::fail("data", error.to_string())));
+            known.chain = committee.map(|committee| (genesis, committee));
         }
         Err(error) => found.push(Finding::fail("genesis", error.to_string())),
     }

@@ -3,15 +3,24 @@
 use std::io::{self, ErrorKind};
 use std::net::TcpListener;
 use std::os::unix::net::UnixStream;
+use std::time::Duration;
 
+use quorate_console::client::Client;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
 use quorate_node::database;
+use quorate_rpc::admin::v1::GetStatusRequest;
+use quorate_rpc::common::v1::ErrorReason;
+use quorate_rpc::{metadata_of, reason_of};
 
+use super::files::Known;
 use super::finding::Finding;
 
+/// How long whoever has the operator's address may take to say who it is.
+const PATIENCE: Duration = Duration::from_secs(3);
+
 /// Answers whether the validator runs.
-pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> bool {
+pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding>) -> bool {
     let before = found.len();
     let directory = config.data_dir.display();
     let busy = match database::in_use(&config.data_dir) {
@@ -56,6 +65,14 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> bool {
         );
         found.push(Finding::fail("data", says));
     }
+    let stands_by = match !busy && taken.iter().any(|(name, _)| *name == "admin") {
+        true => stands_by(config, known).await,
+        false => None,
+    };
+    if stands_by.is_some() {
+        // What it listens on meanwhile.
+        taken.retain(|(name, _)| !["admin", "metrics", "peer"].contains(name));
+    }
     if !runs {
         for (name, address) in taken {
             let says = format!(
@@ -65,14 +82,32 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> bool {
         }
     }
     if found.len() == before {
-        let says = if runs {
-            "the validator runs"
-        } else {
-            "the validator does not run, and can listen where it must"
+        let says = match stands_by {
+            Some(story) => format!("the validator stands by: {story}"),
+            None if runs => "the validator runs".into(),
+            None => "the validator does not run, and can listen where it must".into(),
         };
         found.push(Finding::ok("listeners", says));
     }
     runs
+}
+
+/// How this validator says that it stands, if it stands by.
+async fn stands_by(config: &Config, known: &Known) -> Option<String> {
+    let (chain, identity) = (known.chain.as_ref()?.0.chain_id(), known.identity?);
+    let admin = match &config.listen.admin {
+        ListenAddress::Tcp(address) => format!("http://{address}"),
+        socket @ ListenAddress::Unix(_) => socket.to_string(),
+    };
+    let ask = async {
+        let client = Client::connect(&admin).await.ok()?;
+        client.admin().get_status(GetStatusRequest {}).await.err()
+    };
+    let status = tokio::time::timeout(PATIENCE, ask).await.ok()??;
+    let is_own = reason_of(&status) == Some(ErrorReason::StandingBy)
+        && metadata_of(&status, "chain_id") == Some(chain.to_string())
+        && metadata_of(&status, "identity") == Some(identity.to_string());
+    is_own.then(|| status.message().to_owned())
 }
 
 /// Whether nobody listens there, and this process could.

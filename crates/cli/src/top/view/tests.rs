@@ -85,8 +85,10 @@ fn a_killed_validator_is_seen_by_whoever_watches() {
     let narrow = shown(&network, at(10), 80, 24);
     assert!(line_with(&narrow, "validator-2").ends_with("0.1.0    ●●·●"));
 
-    network.tell(3, at(11), Err("cannot reach it: Connection refused".into()));
-    network.tell(3, at(12), Err("cannot reach it: Connection refused".into()));
+    for second in [11, 12] {
+        let cause = "cannot reach it: Connection refused".into();
+        network.tell(3, at(second), Err(Absence::Silent(cause)));
+    }
     for member in 0..3 {
         let mut answer = says(member, 1_100, Some(3));
         if member == 0 {
@@ -119,6 +121,24 @@ fn a_killed_validator_is_seen_by_whoever_watches() {
     line_with(&lines, "validator-1 sees validator 3 again");
     let again = lines.iter().filter(|line| line.contains("again"));
     assert_eq!(again.count(), 2, "nobody sees again whom it had not lost");
+}
+
+#[test]
+fn one_that_stands_by_is_not_said_to_be_silent() {
+    let (mut network, now) = (Network::new(["one".into()].into_iter()), Instant::now());
+    for story in ["enrols", "enrolled", "enrolled"] {
+        network.tell(0, now, Err(Absence::StandsBy(story.into())));
+    }
+    let lines = shown(&network, now, 120, 20);
+    assert!(lines[2].contains("stands by"), "{}", lines[2]);
+    network.tell(0, now, Ok(says(0, 10, None)));
+    let told: Vec<&str> = network.warnings.iter().map(|told| &*told.text).collect();
+    let expected = [
+        "one has a seat",
+        "one stands by: enrolled",
+        "one stands by: enrols",
+    ];
+    assert_eq!(told, expected);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! of those who do have shown that they know: one honest one among them is enough for the others.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use quorate_files::config::Config;
@@ -12,7 +13,7 @@ use quorate_ledger::StateChunk;
 use quorate_rpc::peer::v1::GetTermRequest;
 use quorate_sync::{CommitRecord, Point, Term};
 use quorate_types::{
-    Certificate, Epoch, Genesis, Hash32, Height, IdentityKey, RulesNumber, SortedSet,
+    Certificate, Committee, Genesis, Hash32, Height, IdentityKey, RulesNumber, SortedSet,
     ValidatorIndex,
 };
 use tokio::net::TcpListener;
@@ -24,6 +25,7 @@ use super::super::error::NodeError;
 use super::super::founding::{Founder, look_now_and_then};
 use super::super::newcomer::Newcomer;
 use super::super::seats::{kept, may_sit};
+use super::super::standing_by::StandingBy;
 use super::super::sync::{Client, client};
 use super::{verified, write};
 use crate::api::{Drain, SyncApi, SyncSource, ViewError};
@@ -39,7 +41,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 pub(crate) async fn stand_by(
     config: &Config,
     genesis: &Genesis,
-    (known, term): (Epoch, Option<&Term>),
+    (committee, term): (&Committee, Option<&Term>),
     secrets: &Secrets,
     lost_disk: bool,
 ) -> Result<Term, NodeError> {
@@ -50,16 +52,23 @@ pub(crate) async fn stand_by(
         "standing by for a committee that has this validator"
     );
     let kept = kept(config, secrets);
-    let sits = |term: &Term| {
-        let committee = &term.committee;
-        committee.epoch() > known && may_sit(committee, kept.as_ref(), secrets)
-    };
     let mut newcomer = Newcomer::new(config, genesis, secrets, lost_disk || term.is_some())?;
+    let own = secrets.identity.public();
+    let shown = StandingBy::begin(config, genesis.chain_id(), own).await;
+    shown.note_seat(committee.index_of(&own).is_some());
+    let newest = AtomicU64::new(committee.epoch().0);
+    let sits = |term: &Term| {
+        let heard = &term.committee;
+        if heard.epoch().0 > newest.fetch_max(heard.epoch().0, Ordering::Relaxed) {
+            shown.note_seat(heard.index_of(&own).is_some());
+        }
+        heard.epoch() > committee.epoch() && may_sit(heard, kept.as_ref(), secrets)
+    };
     // Who comes by hand brings its share.
     if newcomer.is_none() && (secrets.share.is_none() || term.is_some()) {
-        tracing::warn!(
+        shown.warn(
             "this validator cannot enrol, and `quorate epoch next` gives it no share: set `enrol_at` in its configuration to the public \
-             listener of a member, and start it again"
+             listener of a member, and start it again",
         );
     }
     let rules = RulesNumber::NEWEST;
@@ -70,7 +79,7 @@ pub(crate) async fn stand_by(
                 break term;
             }
             if let Some(newcomer) = &mut newcomer
-                && let Some(term) = newcomer.look(&sits).await
+                && let Some(term) = newcomer.look(&sits, &shown).await
             {
                 break term;
             }
@@ -78,10 +87,13 @@ pub(crate) async fn stand_by(
         }
     };
     let found = tokio::select! {
-        found = waiting => found,
-        () = look_now_and_then(&mut founder) => unreachable!("it goes on for ever"),
+        found = waiting => Ok(found),
+        () = shown.stop_requested() => Err(NodeError::StopRequested),
+        () = look_now_and_then(&mut founder, &shown) => unreachable!("it goes on for ever"),
     };
+    shown.end().await;
     word.end().await;
+    let found = found?;
     write(&config.data_dir, genesis, &found)?;
     Ok(found)
 }
