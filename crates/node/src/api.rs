@@ -49,7 +49,7 @@ pub use source::{
 };
 pub use stream::Subscription;
 pub use submit::{BATCH_TRANSACTIONS_MAX, SubmitApi};
-pub use sync::{RANDOM_ROUNDS_MAX, SyncApi, SyncSource};
+pub use sync::{RANDOM_ROUNDS_MAX, SyncApi, SyncSource, WITHDRAWALS_MAX};
 
 pub(crate) use drain::until_drained;
 pub(crate) use serve::serve_standing_by;

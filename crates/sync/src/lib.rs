@@ -10,6 +10,7 @@
 //! 3. [`Download`]: the state in chunks from several peers at once; each chunk proves itself against the state root
 //!    ([`StateChunk`](quorate_ledger::StateChunk)), and who sends a bad one is not asked again.
 //! 4. [`History`]: certificates below the point, newest first, so that they can be served again. Nothing waits for it.
+//! 5. On a market, each [`Withdrawal`] below the point, under the header of its height. Nothing waits for them either.
 //!
 //! Members keep what others need for it in [`Offers`]. Who knows only the genesis learns from a [`Term`] which committee sits.
 //!
@@ -31,6 +32,7 @@ mod point;
 mod root;
 mod tail;
 mod term;
+mod withdrawals;
 
 pub use download::{Blame, Download, Request};
 pub use history::{History, HistoryError};
@@ -39,3 +41,4 @@ pub use point::{Place, Point, PointError, Trust, VerifiesGroup};
 pub use root::{Keys, Root, words};
 pub use tail::{CommitRecord, Tail, TailError};
 pub use term::{Term, TermError};
+pub use withdrawals::{MissingWithdrawals, Withdrawal};

@@ -78,6 +78,20 @@ impl MerkleTree {
             path,
         })
     }
+
+    /// Proofs for the leaves at ascending `indices`, for the work of one. Those past the end have none.
+    #[must_use]
+    pub fn proofs(&self, indices: &[usize]) -> Vec<MerkleProof> {
+        let indices = indices.iter().filter(|index| **index < self.leaves.len());
+        let pathless = |index: &usize| MerkleProof {
+            index: *index as u64,
+            size: self.leaves.len() as u64,
+            path: Vec::new(),
+        };
+        let mut proofs: Vec<MerkleProof> = indices.map(pathless).collect();
+        extend_paths(&self.leaves, 0, &mut proofs);
+        proofs
+    }
 }
 
 impl MerkleProof {
@@ -244,6 +258,23 @@ fn collect_path(leaves: &[Hash32], index: usize, path: &mut Vec<Hash32>) {
     }
 }
 
+/// Leads proofs up to the root of the subtree that has their leaves and begins at `first`; gives that root.
+fn extend_paths(leaves: &[Hash32], first: usize, proofs: &mut [MerkleProof]) -> Hash32 {
+    if leaves.len() < 2 || proofs.is_empty() {
+        return subtree_root(leaves);
+    }
+    let middle = middle_of(leaves);
+    let (left, right) = leaves.split_at(middle);
+    let on_left = proofs.partition_point(|proof| in_memory(proof.index) < first + middle);
+    let (on_left, on_right) = proofs.split_at_mut(on_left);
+    let left = extend_paths(left, first, on_left);
+    let right = extend_paths(right, first + middle, on_right);
+    for (proofs, sibling) in [(on_left, right), (on_right, left)] {
+        proofs.iter_mut().for_each(|proof| proof.path.push(sibling));
+    }
+    inner_node(&left, &right)
+}
+
 impl Encode for MerkleProof {
     fn encode(&self, out: &mut Vec<u8>) {
         self.index.encode(out);
@@ -312,6 +343,14 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn many_proofs_at_once_are_those_of_each(size in 0u8..70, chosen: u128) {
+            let tree = MerkleTree::new((0..size).map(|leaf| [leaf]));
+            let indices: Vec<usize> = (0..72).filter(|index| chosen >> index & 1 == 1).collect();
+            let each: Vec<_> = indices.iter().filter_map(|index| tree.proof(*index)).collect();
+            prop_assert_eq!(tree.proofs(&indices), each);
+        }
+
         #[test]
         fn every_leaf_proves_and_nothing_else_does(size in 1usize..70, salt: u8) {
             let leaves: Vec<[u8; 2]> = (0..size).map(|leaf| [u8::try_from(leaf).unwrap(), salt]).collect();

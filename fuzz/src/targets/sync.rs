@@ -2,8 +2,11 @@
 
 use quorate_consensus::Checkpoint;
 use quorate_ledger::StateChunk;
-use quorate_sync::{CommitRecord, History, Keys, Point, Tail, Term, Trust};
-use quorate_types::{Certificate, Decode, Encode, Hash32, Height, TermStart};
+use quorate_sync::{CommitRecord, History, Keys, Point, Tail, Term, Trust, Withdrawal};
+use quorate_types::{
+    AccountId, AssetId, Certificate, Decode, Encode, Hash32, Height, MarketEvent, Outcome, Receipt,
+    TermStart, TransactionId,
+};
 
 use super::types::codec;
 use crate::Target;
@@ -36,6 +39,7 @@ pub(super) fn targets() -> Vec<Target> {
             vec![with_length(&CHAIN.certificate.to_bytes())]
         })
         .mutations(200),
+        codec!("sync-withdrawal", Withdrawal, withdrawals()),
         codec!(
             "consensus-checkpoint",
             Checkpoint,
@@ -53,6 +57,25 @@ fn record() -> CommitRecord {
         header: CHAIN.execution.header.clone(),
         blocks: CHAIN.commit.references().collect(),
     }
+}
+
+fn withdrawals() -> Vec<Withdrawal> {
+    let event = MarketEvent::Withdrawn {
+        number: 1,
+        account: AccountId([2; 32]),
+        asset: AssetId(3),
+        amount: 4,
+        destination: Hash32([5; 32]),
+    };
+    let mut receipts = CHAIN.execution.receipts.clone();
+    receipts.push(Receipt {
+        transaction: TransactionId([6; 32]),
+        outcome: Outcome::Market {
+            deltas: Vec::new(),
+            events: vec![event],
+        },
+    });
+    Withdrawal::among(Height(1), &receipts)
 }
 
 fn checkpoint() -> Checkpoint {

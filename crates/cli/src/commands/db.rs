@@ -172,6 +172,7 @@ fn shown_check(check: &Check) -> ShownCheck {
             Part::Certificates => "certificates",
             Part::Uncertified => "headers above them",
             Part::Receipts => "receipts",
+            Part::Withdrawals => "proofs of withdrawals",
             Part::State => "entries of the state",
             Part::Evidence => "lines of evidence",
         },

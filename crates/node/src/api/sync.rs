@@ -1,5 +1,6 @@
 //! `quorate.peer.v1.SyncService`: what a member that missed too much asks for.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -9,10 +10,10 @@ use quorate_rpc::peer::v1::{
     GetCertificatesRequest, GetCertificatesResponse, GetCommitsRequest, GetCommitsResponse,
     GetPieceRequest, GetPieceResponse, GetRandomnessRequest, GetRandomnessResponse,
     GetStateChunkRequest, GetStateChunkResponse, GetSyncPointRequest, GetSyncPointResponse,
-    GetTermRequest, GetTermResponse,
+    GetTermRequest, GetTermResponse, GetWithdrawalsRequest, GetWithdrawalsResponse,
 };
 use quorate_rpc::{ConvertError, Fault, fixed_bytes};
-use quorate_sync::{CommitRecord, Point, Term};
+use quorate_sync::{CommitRecord, Point, Term, Withdrawal};
 use quorate_types::{Certificate, Encode, Hash32, Height, RandomRound, Signature};
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
@@ -28,6 +29,10 @@ const COMMITS_BYTES_MAX: usize = 2 * 1024 * 1024;
 const CERTIFICATES_MAX: u32 = 2048;
 /// Most rounds of randomness in one answer: about 100 kB.
 pub const RANDOM_ROUNDS_MAX: usize = 2048;
+/// Most withdrawals in one answer: usually some 500 kB.
+pub const WITHDRAWALS_MAX: usize = 1024;
+/// Bytes of them after which no more is added.
+const WITHDRAWALS_BYTES_MAX: usize = 1024 * 1024;
 /// Most bytes of one request: all are small.
 const REQUEST_BYTES_MAX: usize = 4096;
 /// Answers that are computed at a time, for all callers together: those who keep up come first.
@@ -70,6 +75,15 @@ pub trait SyncSource: Send + Sync + 'static {
         _above: RandomRound,
         _count: usize,
     ) -> impl Future<Output = Result<Vec<Signature>, ViewError>> + Send {
+        async { Ok(Vec::new()) }
+    }
+
+    /// The first `count` withdrawals that are there of some numbers, ascending.
+    fn withdrawals(
+        &self,
+        _numbers: Range<u64>,
+        _count: usize,
+    ) -> impl Future<Output = Result<Vec<Withdrawal>, ViewError>> + Send {
         async { Ok(Vec::new()) }
     }
 
@@ -219,6 +233,28 @@ impl<S: SyncSource> SyncService for SyncApi<S> {
         Ok(Response::new(GetRandomnessResponse {
             signatures: signatures.into(),
         }))
+    }
+
+    async fn get_withdrawals(
+        &self,
+        request: Request<GetWithdrawalsRequest>,
+    ) -> Result<Response<GetWithdrawalsResponse>, Status> {
+        require_member(&request)?;
+        let request = request.into_inner();
+        let numbers = request.from_number..request.below_number;
+        let room = self.room.acquire().await;
+        let _room = room.map_err(|_| Fault::shutting_down())?;
+        let found = self.source.withdrawals(numbers, WITHDRAWALS_MAX).await;
+        let (mut withdrawals, mut bytes) = (Vec::new(), 0);
+        for withdrawal in found.map_err(Fault::from)? {
+            let encoded = Bytes::from(withdrawal.to_bytes());
+            bytes += encoded.len();
+            withdrawals.push(encoded);
+            if bytes >= WITHDRAWALS_BYTES_MAX {
+                break;
+            }
+        }
+        Ok(Response::new(GetWithdrawalsResponse { withdrawals }))
     }
 
     async fn get_term(

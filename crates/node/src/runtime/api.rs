@@ -1,5 +1,6 @@
 //! The running validator as the gRPC services see it.
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,14 +11,15 @@ use quorate_beacon::Report;
 use quorate_ledger::StateChunk;
 use quorate_ledger::duties::record::Progress;
 use quorate_ledger::duties::{self, Pieces};
-use quorate_sync::{CommitRecord, Point, Term};
+use quorate_sync::{CommitRecord, Point, Term, Withdrawal};
 use quorate_types::{
     AccountId, BlockRef, Certificate, Consent, Epoch, EpochProof, Evidence, Execution,
-    FinalityShare, Hash32, Header, Height, MerkleProof, RandomRound, RandomShare, Receipt, Round,
-    RulesNumber, Signature, Sitting, StateKey, Subtrees, TransactionId, ValidatorIndex,
+    FinalityShare, Hash32, Header, Height, MerkleProof, Outcome, RandomRound, RandomShare, Receipt,
+    Round, RulesNumber, Signature, Sitting, StateKey, Subtrees, TransactionId, ValidatorIndex,
 };
 use tokio::sync::{Notify, watch};
 
+use super::archive::withdrawals;
 use super::error::NodeError;
 use super::market::MarketDoor;
 use super::readiness::Wait;
@@ -286,6 +288,26 @@ pub(super) fn receipts(shared: &Shared, height: Height) -> Result<Arc<Vec<Receip
 }
 
 fn outcome(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus, ViewError> {
+    let kept = kept_outcome(shared, id);
+    // A refusal may be that of the same transaction, ordered again.
+    let is_applied = matches!(&kept, Ok(TransactionStatus::Executed(found))
+        if !matches!(found.receipt.outcome, Outcome::Rejected { .. }));
+    if is_applied || shared.market.is_none() {
+        return kept;
+    }
+    let Some(withdrawal) = withdrawals::of(&shared.tables, id)? else {
+        return kept;
+    };
+    Ok(TransactionStatus::Executed(Box::new(OutcomeView {
+        receipt: withdrawal.receipt().clone(),
+        inclusion: withdrawal.inclusion().clone(),
+        header: header(shared, withdrawal.height())?,
+        certificate: shared.archive.certificate(withdrawal.height())?,
+    })))
+}
+
+/// What the receipts say that are not pruned.
+fn kept_outcome(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus, ViewError> {
     let mut found = shared.archive.outcome(id)?;
     if found.is_none() {
         // It may be executed right now, and be neither pending nor stored for a moment.
@@ -551,6 +573,15 @@ impl SyncSource for Service {
             None => Ok(Vec::new()),
         })
         .await
+    }
+
+    async fn withdrawals(
+        &self,
+        numbers: Range<u64>,
+        count: usize,
+    ) -> Result<Vec<Withdrawal>, ViewError> {
+        self.read(move |shared| Ok(withdrawals::some(&shared.tables, &numbers, count)?))
+            .await
     }
 
     async fn point(&self, height: Option<Height>) -> Result<Option<Point>, ViewError> {

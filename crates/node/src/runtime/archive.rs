@@ -10,6 +10,7 @@ pub(crate) mod history;
 pub(crate) mod outcomes;
 mod receipts;
 pub(crate) mod stored;
+pub(crate) mod withdrawals;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Bound;
@@ -19,7 +20,7 @@ use quorate_consensus::Checkpoint;
 use quorate_ledger::{Execution, Snapshot};
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::Position;
-use quorate_sync::CommitRecord;
+use quorate_sync::{CommitRecord, Withdrawal};
 use quorate_types::{
     Certificate, Decode, Encode, Header, Height, Peaks, Signature, StateKey, TransactionId,
 };
@@ -28,8 +29,9 @@ use self::history::{put_completed, put_peaks};
 use self::receipts::Receipts;
 use self::stored::{
     BELOW, CERTIFICATES, CHECKPOINT, HEADERS, HISTORY, LOWEST, PLACE, Place, RECEIPTS, REPLAY_FROM,
-    STATE, Standing, certified_prefix, put_below, put_tail, stored_below, stored_certificate,
-    stored_header, stored_history, stored_lowest, stored_signature, stored_tail,
+    STATE, Standing, certified_prefix, decode_receipts, put_below, put_tail, stored_below,
+    stored_certificate, stored_header, stored_history, stored_lowest, stored_signature,
+    stored_tail,
 };
 use super::error::NodeError;
 use super::pruning::Floor;
@@ -115,6 +117,8 @@ pub(crate) struct ArchiveBatch {
     signed: BTreeSet<Height>,
     /// Not in the batch yet: where they go depends on what the tables hold when it is committed.
     outcomes: Vec<outcomes::Entry>,
+    /// Receipts with withdrawals among them. Whoever commits makes their proofs, so that execution does not.
+    withdrawing: Vec<(Height, Arc<Receipts>)>,
 }
 
 impl ArchiveBatch {
@@ -126,11 +130,17 @@ impl ArchiveBatch {
             replay_from: None,
             signed: BTreeSet::new(),
             outcomes: Vec::new(),
+            withdrawing: Vec::new(),
         }
     }
 
-    /// Commits it, with its outcomes. No two threads do so at once.
+    /// Commits it, with its outcomes and withdrawals. No two threads do so at once.
     pub(crate) fn commit(&mut self, tables: &Tables) -> Result<(), NodeError> {
+        for (height, receipts) in std::mem::take(&mut self.withdrawing) {
+            let receipts = decode_receipts(&receipts.encoded);
+            let receipts = receipts.map_err(NodeError::stored("receipts"))?;
+            withdrawals::put(&mut self.batch, &Withdrawal::among(height, &receipts));
+        }
         let entries = std::mem::take(&mut self.outcomes);
         let lowest = Floor::dropped(tables)?;
         outcomes::put(tables, &mut self.batch, entries, lowest)?;
@@ -285,11 +295,14 @@ impl Archive {
             .recent
             .write()
             .expect("no thread panics while it holds the archive");
-        let mut batch = Batch::new();
+        let (mut batch, mut withdrawing) = (Batch::new(), Vec::new());
         for (height, executed) in recent.executed.range(..=checkpoint.height) {
             let key = height.0.to_be_bytes();
             batch.put(HEADERS, key, executed.header.to_bytes());
             batch.put(RECEIPTS, key, executed.receipts.encoded.as_slice());
+            if executed.receipts.has_withdrawal {
+                withdrawing.push((*height, Arc::clone(&executed.receipts)));
+            }
         }
         let executed = recent.executed.range(..=checkpoint.height);
         let headers = executed.map(|(_, executed)| &executed.header);
@@ -317,6 +330,7 @@ impl Archive {
             outcomes: entries
                 .map(|(id, place)| outcomes::entry(id, *place))
                 .collect(),
+            withdrawing,
         })
     }
 

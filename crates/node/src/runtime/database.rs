@@ -209,6 +209,12 @@ pub enum Fault {
         /// How many.
         count: u64,
     },
+    /// The proof of a withdrawal does not lead to its header, or is not found where it should be.
+    #[error("withdrawal {number} is not proved by what is stored of it")]
+    Withdrawal {
+        /// The market's number for it.
+        number: u64,
+    },
     /// A line of the evidence cannot be read.
     #[error("evidence: line {line} is malformed")]
     Evidence {

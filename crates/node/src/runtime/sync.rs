@@ -5,6 +5,7 @@ mod join;
 mod own;
 mod parts;
 mod points;
+mod withdrawals;
 
 pub(crate) use history::{Backfill, run as run_history};
 pub(crate) use join::{Client, Join, client};

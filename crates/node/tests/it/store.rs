@@ -16,3 +16,4 @@ mod startup;
 mod sync;
 mod terms;
 mod waiting;
+mod withdrawals;

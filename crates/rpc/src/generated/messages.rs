@@ -82,6 +82,8 @@ messages! {
     crate::generated::quorate::peer::v1::GetSyncPointResponse,
     crate::generated::quorate::peer::v1::GetTermRequest,
     crate::generated::quorate::peer::v1::GetTermResponse,
+    crate::generated::quorate::peer::v1::GetWithdrawalsRequest,
+    crate::generated::quorate::peer::v1::GetWithdrawalsResponse,
     crate::generated::quorate::peer::v1::HelloRequest,
     crate::generated::quorate::peer::v1::HelloResponse,
     crate::generated::quorate::peer::v1::SubscribeRequest,

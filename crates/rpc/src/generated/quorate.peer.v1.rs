@@ -712,6 +712,24 @@ pub struct GetPieceResponse {
     #[prost(bytes = "bytes", tag = "1")]
     pub piece: ::prost::bytes::Bytes,
 }
+/// Request of GetWithdrawals.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetWithdrawalsRequest {
+    /// The lowest number that is wanted.
+    #[prost(uint64, tag = "1")]
+    pub from_number: u64,
+    /// The number after the highest that is wanted.
+    #[prost(uint64, tag = "2")]
+    pub below_number: u64,
+}
+/// Response of GetWithdrawals.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetWithdrawalsResponse {
+    /// The lowest of those that the validator has, ascending, at most 1,024: of each the canonical encodings of its height, its receipt,
+    /// and the Merkle proof under that height's receipts root.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub withdrawals: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
 /// Calls `SyncService`.
 pub mod sync_service_client {
     use crate::client;
@@ -828,6 +846,22 @@ pub mod sync_service_client {
                 request.into_request(),
             )
         }
+        /// Proofs of a market's withdrawals, which are kept for ever.
+        pub fn get_withdrawals(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetWithdrawalsRequest>,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::GetWithdrawalsResponse>,
+                tonic::Status,
+            >,
+        > {
+            client::unary(
+                &mut self.0,
+                "/quorate.peer.v1.SyncService/GetWithdrawals",
+                request.into_request(),
+            )
+        }
     }
 }
 /// Serves `SyncService`.
@@ -876,6 +910,11 @@ pub mod sync_service_server {
             &self,
             request: tonic::Request<super::GetPieceRequest>,
         ) -> Result<tonic::Response<super::GetPieceResponse>, tonic::Status>;
+        /// Proofs of a market's withdrawals, which are kept for ever.
+        async fn get_withdrawals(
+            &self,
+            request: tonic::Request<super::GetWithdrawalsRequest>,
+        ) -> Result<tonic::Response<super::GetWithdrawalsResponse>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct SyncServiceServer<T> {
@@ -965,6 +1004,14 @@ pub mod sync_service_server {
                     server::Method::new(|request| Box::pin(async move {
                         service
                             .get_piece(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.SyncService/GetWithdrawals" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_withdrawals(server::read(request)?)
                             .await
                             .map(server::unary)
                     }))

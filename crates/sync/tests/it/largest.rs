@@ -10,7 +10,7 @@ use quorate_types::{
     TranscriptHash, ValidatorIndex,
 };
 
-use crate::values::{checkpoint, chunk, commit, point, term, vouched};
+use crate::values::{checkpoint, chunk, commit, point, term, vouched, withdrawal};
 use crate::walk::Walk;
 
 /// A ceremony of the largest committees, of which nothing is missing.
@@ -93,6 +93,7 @@ fn the_largest_of_everything_is_read() {
     walk.read(&checkpoint());
     walk.read(&point());
     walk.read(&term());
+    walk.read(&withdrawal());
     walk.read(&chunk(0));
     walk.read(&chunk(STATE_VALUE_BYTES_MAX as usize));
 

@@ -10,3 +10,4 @@ mod terms;
 mod values;
 #[path = "../../../types/tests/it/walk.rs"]
 mod walk;
+mod withdrawals;

@@ -2,15 +2,16 @@
 
 use quorate_consensus::Checkpoint;
 use quorate_ledger::StateChunk;
-use quorate_sync::{CommitRecord, Point, Term};
+use quorate_sync::{CommitRecord, Point, Term, Withdrawal};
 use quorate_types::limits::{
-    COMMIT_BLOCKS_MAX, COMMITTEE_MAX, GC_DEPTH_MAX, SHARDS_MAX, STATE_PATH_MAX,
+    COMMIT_BLOCKS_MAX, COMMITTEE_MAX, GC_DEPTH_MAX, MERKLE_PATH_MAX, SHARDS_MAX, STATE_PATH_MAX,
 };
 use quorate_types::{
-    AccountId, BeaconCertificate, BlockId, BlockRef, Certificate, ChainId, Committee,
-    CommitteeHash, ContentPath, Decode, Encode, Epoch, EpochProof, EpochRecordHash, Hash32, Header,
-    HeaderHash, Height, IdentityKey, Member, Peaks, Round, ShardId, ShardKey, ShardKeyProof,
-    Signature, StateKey, ThresholdKey, ValidatorIndex,
+    AccountId, AssetId, BalanceDelta, BeaconCertificate, BlockId, BlockRef, Bucket, Certificate,
+    ChainId, Committee, CommitteeHash, ContentPath, Decode, Encode, Epoch, EpochProof,
+    EpochRecordHash, Hash32, Header, HeaderHash, Height, IdentityKey, MarketEvent, Member,
+    MerkleProof, Outcome, Peaks, Receipt, Round, ShardId, ShardKey, ShardKeyProof, Signature,
+    StateKey, ThresholdKey, TransactionId, ValidatorIndex,
 };
 
 /// What a server puts into one chunk, in bytes.
@@ -151,4 +152,38 @@ pub(crate) fn vouched() -> EpochProof {
             path: vec![hash; 8],
         },
     }
+}
+
+/// In the deepest tree. A withdrawal changes one balance, and nothing else happens with it.
+pub(crate) fn withdrawal() -> Withdrawal {
+    let (account, asset) = (AccountId([255; 32]), AssetId(0));
+    let delta = BalanceDelta {
+        account,
+        asset,
+        bucket: Bucket::Free,
+        change: i128::MIN,
+    };
+    let event = MarketEvent::Withdrawn {
+        number: u64::MAX,
+        account,
+        asset,
+        amount: u128::MAX,
+        destination: Hash32([255; 32]),
+    };
+    let receipt = Receipt {
+        transaction: TransactionId([255; 32]),
+        outcome: Outcome::Market {
+            deltas: vec![delta],
+            events: vec![event],
+        },
+    };
+    let inclusion = MerkleProof {
+        index: 0,
+        size: u64::MAX,
+        path: vec![Hash32([255; 32]); MERKLE_PATH_MAX as usize],
+    };
+    let mut bytes = Height(u64::MAX).to_bytes();
+    receipt.encode(&mut bytes);
+    inclusion.encode(&mut bytes);
+    Withdrawal::from_bytes(&bytes).unwrap()
 }

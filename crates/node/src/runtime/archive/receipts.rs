@@ -2,24 +2,28 @@
 
 use std::sync::{Arc, OnceLock};
 
+use quorate_sync::Withdrawal;
 use quorate_types::{CodecError, Height, Receipt, TransactionId};
 
 use super::super::error::NodeError;
 use super::super::pruning::{Floor, RECEIPT_HEIGHTS_AT_ONCE};
 use super::stored::{Place, RECEIPTS, decode_receipts, encode_receipts};
-use super::{Archive, ArchiveBatch, outcomes};
+use super::{Archive, ArchiveBatch, outcomes, withdrawals};
 
 /// A height's receipts as they will be stored, which is small, and decoded besides only if somebody asks.
 pub(super) struct Receipts {
     pub(super) encoded: Vec<u8>,
+    pub(super) has_withdrawal: bool,
     /// For all who ask.
     decoded: OnceLock<Result<Arc<Vec<Receipt>>, CodecError>>,
 }
 
 impl Receipts {
     pub(super) fn new(receipts: &[Receipt]) -> Self {
+        let mut numbers = receipts.iter().filter_map(Withdrawal::number_in);
         Self {
             encoded: encode_receipts(receipts),
+            has_withdrawal: numbers.next().is_some(),
             decoded: OnceLock::new(),
         }
     }
@@ -84,6 +88,8 @@ impl Archive {
             for height in (from.0..until).map(Height) {
                 let receipts = self.receipts(height)?.unwrap_or_default();
                 outcomes::prune_single(&self.tables, batch, height, &receipts)?;
+                // 0.1.0 keeps none apart.
+                withdrawals::put(batch, &Withdrawal::among(height, &receipts));
             }
         }
         batch.delete_below(RECEIPTS, until.to_be_bytes());

@@ -33,7 +33,7 @@ pub struct Freed {
 }
 
 /// Drops receipts, outcomes and segments of the log below what `keep` says, and gives their space back. Certificates, headers,
-/// the state, evidence, and whatever a restart needs stay.
+/// proofs of withdrawals, the state, evidence, and whatever a restart needs stay.
 ///
 /// # Errors
 /// [`DatabaseError`].

@@ -15,7 +15,7 @@ use quorate_validator::Logged;
 use super::super::archive::stored::{
     Place, RECEIPTS, decode_receipts, stored_below, stored_certificate, stored_header,
 };
-use super::super::archive::{Archive, Restored, outcomes};
+use super::super::archive::{Archive, Restored, outcomes, withdrawals};
 use super::super::blocks::BLOCKS;
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
@@ -40,6 +40,8 @@ pub enum Part {
     Uncertified,
     /// Receipts against the headers' roots, and the outcomes that name them.
     Receipts,
+    /// A market's proofs of withdrawals against the headers' roots.
+    Withdrawals,
     /// Entries of the state at the checkpoint, against its header, and the commits below it that others need to join there.
     State,
     /// Lines of evidence.
@@ -123,6 +125,9 @@ pub fn verify(
             note(Part::Certificates, certified);
             note(Part::Uncertified, above);
             note(Part::Receipts, receipts(&tables, &restored, progress));
+            if directory.genesis.market.is_some() {
+                note(Part::Withdrawals, withdrawals(&tables, progress));
+            }
             note(Part::State, state(directory, &tables, restored));
         }
         Err(error) => note(Part::Certificates, Err(error.into())),
@@ -332,6 +337,30 @@ fn receipts(tables: &Tables, restored: &Restored, progress: Progress<'_>) -> Res
         checked,
         note: (head >= floor).then(|| format!("heights {floor} to {head}")),
     })
+}
+
+/// Each withdrawal must be under its header, and be found by its number and by its transaction.
+fn withdrawals(tables: &Tables, progress: Progress<'_>) -> Result<Good, Fault> {
+    let (made, mut checked) = (withdrawals::made(tables)?, 0);
+    tables.each(withdrawals::WITHDRAWALS, |key, stored| {
+        let withdrawal = withdrawals::decode(stored)?;
+        let number = withdrawal.number();
+        let header = stored_header(tables, withdrawal.height())?;
+        let named = withdrawals::of(tables, &withdrawal.receipt().transaction)?;
+        if key != number.to_be_bytes()
+            || !header.is_some_and(|header| withdrawal.is_under(&header))
+            || named != Some(withdrawal)
+        {
+            return Err(Fault::Withdrawal { number });
+        }
+        checked += 1;
+        if checked % STEP == 0 {
+            progress("withdrawals", checked, made);
+        }
+        Ok(())
+    })?;
+    let note = (checked < made).then(|| format!("of {made} that the market has made"));
+    Ok(Good { checked, note })
 }
 
 /// Each commit must be the one that the header above names, with its blocks. Those of the last one matter to nobody.

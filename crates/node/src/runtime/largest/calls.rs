@@ -1,5 +1,6 @@
 //! What validators ask each other.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -9,9 +10,9 @@ use quorate_rpc::peer::v1::envelope::Body;
 use quorate_rpc::peer::v1::{
     FetchBlocksRequest, FetchCoinSharesRequest, GetCertificatesRequest, GetCommitsRequest,
     GetPieceRequest, GetRandomnessRequest, GetStateChunkRequest, GetSyncPointRequest,
-    GetTermRequest, HelloRequest, SubscribeRequest,
+    GetTermRequest, GetWithdrawalsRequest, HelloRequest, SubscribeRequest,
 };
-use quorate_sync::{CommitRecord, Point, Term};
+use quorate_sync::{CommitRecord, Point, Term, Withdrawal};
 use quorate_types::limits::{
     BLOCK_BYTES_MAX, COMMITTEE_MAX, PAYLOAD_BYTES_MAX, PAYLOAD_TRANSACTIONS_MAX,
     STATE_VALUE_BYTES_MAX,
@@ -164,6 +165,10 @@ impl SyncSource for Largest {
         Ok(vec![values::certificate(); count as usize])
     }
 
+    async fn withdrawals(&self, _: Range<u64>, count: usize) -> Result<Vec<Withdrawal>, ViewError> {
+        Ok(vec![values::withdrawal(); count])
+    }
+
     fn term(&self) -> Option<Term> {
         Some(values::term())
     }
@@ -286,6 +291,16 @@ async fn the_largest_answer_to_every_call_of_a_peer_is_read() {
     };
     let found = peer.get_randomness(wanted).await.unwrap().into_inner();
     assert_eq!(found.signatures.len(), 48 * RANDOM_ROUNDS_MAX);
+
+    let wanted = GetWithdrawalsRequest {
+        from_number: u64::MAX,
+        below_number: u64::MAX,
+    };
+    let found = peer.get_withdrawals(wanted).await.unwrap().into_inner();
+    assert!(found.withdrawals.len() > 1);
+    for bytes in found.withdrawals {
+        assert_eq!(Withdrawal::from_bytes(&bytes), Ok(values::withdrawal()));
+    }
 
     let term = peer.get_term(GetTermRequest {}).await.unwrap().into_inner();
     assert_eq!(Term::from_bytes(&term.term), Ok(values::term()));

@@ -17,13 +17,13 @@ use quorate_types::{
 };
 
 use super::super::archive::stored::{RECEIPTS, decode_receipts, encode_receipts};
-use super::super::archive::{Archive, JoinedAt};
+use super::super::archive::{Archive, JoinedAt, withdrawals};
 use super::super::sync::Parts;
 use super::super::{term, waiting};
 use super::values;
 
 /// Tables, and keys of single rows, whose values have one length or are lists of such.
-const OF_ONE_LENGTH: [&str; 15] = [
+const OF_ONE_LENGTH: [&str; 16] = [
     "below",
     "blocks",
     "dropped",
@@ -39,6 +39,7 @@ const OF_ONE_LENGTH: [&str; 15] = [
     "round",
     "segment",
     "store",
+    "withdrawals_whole",
 ];
 
 /// All commits that may matter at once, one of them as large as can be.
@@ -139,11 +140,15 @@ fn the_largest_row_of_every_table_is_read_back() {
     batch.put(RECEIPTS, [0; 8], encode_receipts(&receipts));
     let transaction = Bytes::from(vec![255; TRANSACTION_BYTES_MAX as usize]);
     waiting::put(&tables, &mut batch, [transaction.clone()]).unwrap();
+    let withdrawal = values::withdrawal();
+    withdrawals::put(&mut batch, std::slice::from_ref(&withdrawal));
     let present = values::term();
     term::record(&mut batch, &present);
     tables.commit(&batch).unwrap();
     let stored = tables.get(RECEIPTS, &[0; 8]).unwrap().unwrap();
     assert!(decode_receipts(&stored).unwrap() == receipts);
+    let stored = withdrawals::of(&tables, &withdrawal.receipt().transaction);
+    assert!(stored.unwrap() == Some(withdrawal));
     assert_eq!(waiting::read(&tables).unwrap(), [transaction]);
     assert_eq!(term::recorded(&tables).unwrap(), Some(present));
 

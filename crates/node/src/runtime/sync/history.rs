@@ -11,10 +11,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::super::error::NodeError;
 use super::super::shared::Shared;
+use super::withdrawals;
 use crate::tasks;
 
 /// How long an answer may take.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause once no peer had anything.
 const PAUSE: Duration = Duration::from_secs(2);
 
@@ -35,16 +36,17 @@ enum Refusal {
     History(#[from] HistoryError),
 }
 
-/// Runs until nothing is missing, or the node stops. Nothing else waits for it.
+/// Runs until no certificate and no withdrawal is missing, or the node stops. Nothing else waits for it.
 pub(crate) async fn run(backfill: Backfill, stop: CancellationToken) {
-    let filled = tokio::select! {
-        () = stop.cancelled() => return,
-        filled = backfill.fill() => filled,
+    let fill = async {
+        let count = backfill.fill().await?;
+        if count > 0 {
+            tracing::info!(count, "certificates of the whole history are here");
+        }
+        withdrawals::fill(&backfill.shared, &backfill.peers).await
     };
-    match filled {
-        Ok(0) => {}
-        Ok(count) => tracing::info!(count, "certificates of the whole history are here"),
-        Err(error) => backfill.shared.fail(error),
+    if let Some(Err(error)) = stop.run_until_cancelled(fill).await {
+        backfill.shared.fail(error);
     }
 }
 
@@ -103,24 +105,12 @@ impl Backfill {
         if history.wanted() != Some(below.header.height) || !history.expects(&below.header) {
             return Ok(false);
         }
-        self.write(|shared| shared.archive.join_history()).await?;
+        blocking(&self.shared, |shared| shared.archive.join_history()).await?;
         let lowest = self.shared.archive.lowest();
         self.shared.publish_head(|head| head.lowest = lowest);
         let header = self.shared.archive.header(lowest)?;
         *history = History::below(&header.ok_or(NodeError::MissingHeight(lowest))?);
         Ok(true)
-    }
-
-    /// Writes off the calling thread: there may be no room for a long time.
-    async fn write(
-        &self,
-        write: impl FnOnce(&Shared) -> Result<(), NodeError> + Send + 'static,
-    ) -> Result<(), NodeError> {
-        let shared = Arc::clone(&self.shared);
-        let written = tasks::blocking(move || write(&shared));
-        written
-            .await
-            .unwrap_or(Err(NodeError::ThreadEnded("history")))
     }
 
     async fn ask(
@@ -159,12 +149,24 @@ impl Backfill {
             Ok((next, certificates)) => {
                 *history = next;
                 let count = certificates.len() as u64;
-                self.write(move |shared| shared.archive.extend_history(&certificates))
-                    .await?;
+                blocking(&self.shared, move |shared| {
+                    shared.archive.extend_history(&certificates)
+                })
+                .await?;
                 let lowest = self.shared.archive.lowest();
                 self.shared.publish_head(|head| head.lowest = lowest);
                 Ok(Ok(count))
             }
         }
     }
+}
+
+/// Off the calling thread: there may be no room for a long time.
+pub(super) async fn blocking<T: Send + 'static>(
+    shared: &Arc<Shared>,
+    work: impl FnOnce(&Shared) -> Result<T, NodeError> + Send + 'static,
+) -> Result<T, NodeError> {
+    let shared = Arc::clone(shared);
+    let done = tasks::blocking(move || work(&shared)).await;
+    done.unwrap_or(Err(NodeError::ThreadEnded("history")))
 }

@@ -18,9 +18,11 @@ use quorate_node::net::free_address;
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse, ListEvidenceRequest};
+use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::ledger::v1::{
-    GetCertificateRequest, GetHeaderRequest, GetPastHeaderRequest, GetServiceInfoRequest,
+    GetCertificateRequest, GetHeaderRequest, GetPastHeaderRequest, GetProofRequest,
+    GetServiceInfoRequest,
 };
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
@@ -32,7 +34,7 @@ use quorate_types::{
     AccountId, Allocation, AssetId, Body, Certificate, ChainId, Claim, DomainTag, Encode, Epoch,
     Execution, Genesis, GenesisAsset, Header, KeySignature, Member, MerkleProof, PastHead,
     ProofBundle, Round, RuleParameters, RulesNumber, ShardId, Signature, SignedTransaction,
-    Transaction, ValidatorIndex,
+    Transaction, TransactionId, ValidatorIndex,
 };
 use rand_core::SeedableRng;
 use tempfile::TempDir;
@@ -358,6 +360,16 @@ impl Seat {
             get_outcome_response::Status::Outcome(outcome) => Ok(outcome.height),
             get_outcome_response::Status::Pending(_) => Ok(0),
         }
+    }
+
+    /// The file that proves what became of a transaction.
+    pub(crate) async fn receipt_proof(&self, id: TransactionId) -> Result<Bytes, Status> {
+        let request = GetProofRequest {
+            subject: Some(Subject::TransactionId(id.0.to_vec().into())),
+            height: None,
+        };
+        let answer = self.ledger.clone().get_proof(request).await?;
+        Ok(answer.into_inner().file)
     }
 
     pub(crate) async fn lowest_receipts(&self) -> u64 {

@@ -21,7 +21,7 @@ const HEAD: usize = 64;
 const CERTIFICATE: usize = Header::LENGTH + 48;
 /// Where outcomes are, and where those of 0.1.0 are; bytes of one with its transaction's id.
 const BUCKETS: Table = Table("outcome_buckets");
-const SINGLE: Table = Table("outcomes");
+pub(super) const SINGLE: Table = Table("outcomes");
 const ENTRY: usize = 45;
 
 /// A committee that ran and was stopped. Its logs have many segments.
@@ -45,7 +45,7 @@ async fn stopped(seed: u64) -> Committee {
     committee
 }
 
-fn directory<'a>(committee: &'a Committee, path: &'a Path, index: u16) -> Directory<'a> {
+pub(super) fn directory<'a>(committee: &'a Committee, path: &'a Path, index: u16) -> Directory<'a> {
     Directory {
         path,
         genesis: &committee.genesis,
@@ -53,12 +53,12 @@ fn directory<'a>(committee: &'a Committee, path: &'a Path, index: u16) -> Direct
     }
 }
 
-fn verify(committee: &Committee, path: &Path) -> Result<Vec<Check>, DatabaseError> {
+pub(super) fn verify(committee: &Committee, path: &Path) -> Result<Vec<Check>, DatabaseError> {
     database::verify(&directory(committee, path, 0), &mut |_, _, _| ())
 }
 
 #[track_caller]
-fn assert_good(checks: &[Check]) {
+pub(super) fn assert_good(checks: &[Check]) {
     let bad: Vec<_> = checks
         .iter()
         .filter(|check| check.fault.is_some())
@@ -66,14 +66,14 @@ fn assert_good(checks: &[Check]) {
     assert!(bad.is_empty(), "{bad:?}");
 }
 
-fn checked(checks: &[Check], part: Part) -> u64 {
+pub(super) fn checked(checks: &[Check], part: Part) -> u64 {
     let check = checks.iter().find(|check| check.part == part);
     check.unwrap().checked
 }
 
 /// The fault of a part; the others are good.
 #[track_caller]
-fn only_fault(checks: Vec<Check>, part: Part) -> Fault {
+pub(super) fn only_fault(checks: Vec<Check>, part: Part) -> Fault {
     let mut bad = checks.into_iter().filter(|check| check.fault.is_some());
     let first = bad.next().expect("something is wrong");
     assert_eq!(first.part, part, "{first:?}");
@@ -103,7 +103,11 @@ fn export(committee: &Committee, file: &Path) -> Result<FileSummary, DatabaseErr
 }
 
 /// A copy of a data directory whose tables were changed.
-fn changed(committee: &Committee, name: &str, change: impl FnOnce(&mut Batch, &Tables)) -> PathBuf {
+pub(super) fn changed(
+    committee: &Committee,
+    name: &str,
+    change: impl FnOnce(&mut Batch, &Tables),
+) -> PathBuf {
     let copy = committee.directory.path().join(name);
     copy_directory(&committee.data_dir(0), &copy);
     let (tables, mut batch) = (tables_in(committee, &copy), Batch::new());

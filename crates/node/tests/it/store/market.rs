@@ -25,16 +25,16 @@ const PERPETUAL: InstrumentId = InstrumentId(1);
 const PRICE: i64 = 200_000_000_000;
 const DOLLAR: u128 = 1_000_000;
 /// Others can join at every 128th height.
-const POINT: u64 = 130;
+pub(super) const POINT: u64 = 130;
 
-struct Market {
-    keys: Keys,
-    committee: Committee,
-    trusted: TrustedKey,
+pub(super) struct Market {
+    pub(super) keys: Keys,
+    pub(super) committee: Committee,
+    pub(super) trusted: TrustedKey,
 }
 
 impl Market {
-    fn new(seed: u64) -> Self {
+    pub(super) fn new(seed: u64) -> Self {
         let mut keys = Keys::new(2);
         let settle = |genesis: &mut _| keys.settle(genesis, 1_000_000 * DOLLAR);
         let committee = Committee::altered(seed, settle);
@@ -77,7 +77,11 @@ impl Market {
     }
 
     /// Applies an operation and verifies the receipt that says so.
-    async fn apply(&self, seat: &Seat, signed: &SignedOperation) -> SubmitTransactionResponse {
+    pub(super) async fn apply(
+        &self,
+        seat: &Seat,
+        signed: &SignedOperation,
+    ) -> SubmitTransactionResponse {
         let answer = send(seat, signed, WaitFor::Certified).await.unwrap();
         let outcome = answer.outcome.as_ref().unwrap();
         let header = self.verify(outcome.certificate.as_ref());
