@@ -14,15 +14,15 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::shards::Shards;
 use quorate_console::{shell, tell};
-use quorate_crossing::{AtomicTransaction, Network, SignedAtomic, Verified};
+use quorate_crossing::{AtomicTransaction, Cancel, Network, SignedAtomic, Verified};
 use quorate_crypto::IdentitySecret;
 use quorate_files::genesis_file;
 use quorate_files::keystore::Keystore;
 use quorate_files::read_text;
 use quorate_types::{DomainTag, Encode, IdentityKey, IdentitySignature, Network as Facts, ShardId};
 
-use crate::args::{AtomicCommand, AtomicFile, SigningArgs};
-use crate::commands::transaction;
+use crate::args::{AtomicCommand, AtomicFile, AtomicHanding, Wait};
+use crate::commands::transaction::{self, Order};
 use file::File;
 use shown::{Shown, Standing};
 
@@ -33,7 +33,8 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
             key,
             passphrase,
         } => {
-            let (transaction, _) = read(&file.file, &file.genesis)?;
+            let (transaction, network) = read(&file.file, &file.genesis)?;
+            warn_of_void_cancel(&transaction, &network);
             let passphrase = passphrase.open().or_fail(Kind::File)?;
             let keystore = Keystore::read(&key).or_fail(Kind::File)?;
             let owner = keystore.open_identity(&passphrase, &key);
@@ -51,27 +52,8 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
             output::print(json, &shown, Shown::text)?;
             Ok(())
         }
-        AtomicCommand::Submit {
-            file,
-            from_key,
-            signature,
-            signing,
-        } => {
-            let genesis = signing.trust.genesis.as_deref();
-            let genesis = genesis.ok_or_else(|| anyhow!("--genesis FILE names the network"));
-            let genesis = genesis.or_fail(Kind::Usage)?;
-            let (transaction, network) = read(&file, genesis)?;
-            let payer = transaction::open(&from_key, &signing)?;
-            let signed = gather(transaction, &payer, signature)?;
-            Verified::<SignedAtomic>::check(signed.clone(), &Network::of(&network))
-                .or_fail(Kind::Unverified)?;
-            submit(&signed, &from_key, &signing, endpoint, json).await?;
-            let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
-            let files = [genesis.as_os_str(), file.as_os_str()];
-            let show = shell::command(show.into_iter().chain(files));
-            tell!("It is handed in, and may still abort. Whether it commits:\n  {show}");
-            Ok(())
-        }
+        AtomicCommand::Submit(handing) => submit(&handing, endpoint, json).await,
+        AtomicCommand::Cancel(handing) => cancel(&handing, endpoint, json).await,
         AtomicCommand::Show { file } => show(&file, endpoint, json).await,
     }
 }
@@ -99,9 +81,9 @@ fn sign(owner: &IdentitySecret, transaction: &AtomicTransaction) -> IdentitySign
 fn gather(
     transaction: AtomicTransaction,
     payer: &IdentitySecret,
-    given: Vec<(IdentityKey, IdentitySignature)>,
+    given: &[(IdentityKey, IdentitySignature)],
 ) -> Result<SignedAtomic, Failure> {
-    let mut given: BTreeMap<IdentityKey, IdentitySignature> = given.into_iter().collect();
+    let mut given: BTreeMap<IdentityKey, IdentitySignature> = given.iter().copied().collect();
     given.insert(payer.public(), sign(payer, &transaction));
     let owners = transaction.owners();
     let missing = owners.iter().filter(|owner| !given.contains_key(owner));
@@ -118,19 +100,94 @@ fn gather(
     Ok(SignedAtomic::new(transaction, signatures))
 }
 
-async fn submit(
-    signed: &SignedAtomic,
-    from_key: &Path,
-    signing: &SigningArgs,
-    endpoint: &str,
-    json: bool,
-) -> Result<(), Failure> {
-    let order = transaction::Order::Atomic {
+fn genesis_of(handing: &AtomicHanding) -> Result<&Path, Failure> {
+    let genesis = handing.signing.trust.genesis.as_deref();
+    let genesis = genesis.ok_or_else(|| anyhow!("--genesis FILE names the network"));
+    genesis.or_fail(Kind::Usage)
+}
+
+async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(), Failure> {
+    let genesis = genesis_of(handing)?;
+    let (transaction, network) = read(&handing.file, genesis)?;
+    warn_of_void_cancel(&transaction, &network);
+    let payer = transaction::open(&handing.from_key, &handing.signing)?;
+    let signed = gather(transaction, &payer, &handing.signature)?;
+    Verified::<SignedAtomic>::check(signed.clone(), &Network::of(&network))
+        .or_fail(Kind::Unverified)?;
+    let order = Order::Atomic {
         bytes: signed.to_bytes(),
         expiry: signed.transaction.expiry,
     };
-    let carried = transaction::carry_out(&order, from_key, signing, None, endpoint, json);
+    hand_in(&order, handing, endpoint, json).await?;
+    let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
+    let files = [genesis.as_os_str(), handing.file.as_os_str()];
+    let show = shell::command(show.into_iter().chain(files));
+    tell!("It is handed in, and may still abort. Whether it commits:\n  {show}");
+    Ok(())
+}
+
+async fn cancel(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(), Failure> {
+    let genesis = genesis_of(handing)?;
+    let (transaction, network) = read(&handing.file, genesis)?;
+    let (decider, expiry) = (transaction.decider, transaction.expiry);
+    if is_decided_by_market(&transaction, &network) {
+        let error = anyhow!(
+            "shard {decider} decides, and a market takes no cancel: what it has not decided by the end of its epoch {expiry} aborts"
+        );
+        return Err(Failure::new(Kind::Usage, error));
+    }
+    let own = genesis_file::read(genesis).or_fail(Kind::File)?.shard;
+    if own != decider {
+        let error = anyhow!(
+            "only shard {decider}, which decides, takes a cancel: give its endpoint and its genesis file, not those of shard {own}"
+        );
+        return Err(Failure::new(Kind::Usage, error));
+    }
+    let payer = transaction::open(&handing.from_key, &handing.signing)?;
+    let key = payer.public();
+    if !transaction.cancel_keys.contains(&key) {
+        let file = handing.file.display();
+        let error = anyhow!("{key} may not cancel it: `cancel` in {file} does not name that owner");
+        return Err(Failure::new(Kind::Usage, error));
+    }
+    let cancel = Cancel {
+        signature: payer.sign(DomainTag::AtomicCancel, transaction.id().0.as_ref()),
+        signed: gather(transaction, &payer, &handing.signature)?,
+        key,
+    };
+    let bytes = cancel.to_bytes();
+    Verified::<Cancel>::check(cancel, &Network::of(&network)).or_fail(Kind::Unverified)?;
+    hand_in(&Order::Cancel { bytes, expiry }, handing, endpoint, json).await?;
+    if handing.signing.wait == Wait::Certified {
+        tell!("It is aborted. What other shards hold for it is free once they have heard.");
+    }
+    Ok(())
+}
+
+async fn hand_in(
+    order: &Order,
+    handing: &AtomicHanding,
+    endpoint: &str,
+    json: bool,
+) -> Result<(), Failure> {
+    let (key, signing) = (&handing.from_key, &handing.signing);
+    let carried = transaction::carry_out(order, key, signing, None, endpoint, json);
     Box::pin(carried).await
+}
+
+fn is_decided_by_market(transaction: &AtomicTransaction, network: &Facts) -> bool {
+    let mut markets = network.markets();
+    markets.any(|market| market == transaction.decider)
+}
+
+/// Nobody is to sign in the belief that there is a way back.
+fn warn_of_void_cancel(transaction: &AtomicTransaction, network: &Facts) {
+    if !transaction.cancel_keys.is_empty() && is_decided_by_market(transaction, network) {
+        let decider = transaction.decider;
+        tell!(
+            "warning: `cancel` has no effect: shard {decider} decides, and a market takes no cancel"
+        );
+    }
 }
 
 async fn show(file: &AtomicFile, endpoint: &str, json: bool) -> Result<(), Failure> {

@@ -22,23 +22,29 @@ pub(crate) enum AtomicCommand {
         passphrase: PassphraseArgs,
     },
     /// Hands it in, with everybody's signatures, at a shard where something is paid. That shard's fee is due whatever becomes of it.
-    Submit {
-        /// What to hand in: the file that all have signed.
-        file: PathBuf,
-        /// Key store of whoever pays the fee. If its owner is one of those who must sign, this does so.
-        #[arg(long, value_name = "KEYSTORE")]
-        from_key: PathBuf,
-        /// A signature that `quorate atomic sign` printed. As often as there are others.
-        #[arg(long, value_name = "OWNER:SIGNATURE", value_parser = owner_signature)]
-        signature: Vec<(IdentityKey, IdentitySignature)>,
-        #[command(flatten)]
-        signing: SigningArgs,
-    },
+    Submit(AtomicHanding),
+    /// Aborts it, unless it is committed: at the shard that decides, by an owner whom the file names in `cancel`, who pays a fee there.
+    Cancel(AtomicHanding),
     /// Shows what the endpoint's shard proves of it.
     Show {
         #[command(flatten)]
         file: AtomicFile,
     },
+}
+
+/// What is handed to a shard, and by whom.
+#[derive(Debug, Args)]
+pub(crate) struct AtomicHanding {
+    /// The file that all have signed.
+    pub(crate) file: PathBuf,
+    /// Key store of whoever pays the fee. If its owner is one of those who must sign, this does so.
+    #[arg(long, value_name = "KEYSTORE")]
+    pub(crate) from_key: PathBuf,
+    /// A signature that `quorate atomic sign` printed. As often as there are others.
+    #[arg(long, value_name = "OWNER:SIGNATURE", value_parser = owner_signature)]
+    pub(crate) signature: Vec<(IdentityKey, IdentitySignature)>,
+    #[command(flatten)]
+    pub(crate) signing: SigningArgs,
 }
 
 /// What everybody agrees on.

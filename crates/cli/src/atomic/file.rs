@@ -13,6 +13,7 @@ use quorate_types::{
 };
 use serde::Deserialize;
 
+use super::is_decided_by_market;
 use crate::args::{account_id, atoms, owner};
 
 #[derive(Debug, Deserialize)]
@@ -106,11 +107,8 @@ impl File {
             participants: self.participants()?,
             operation: self.operation()?,
         };
-        let is_market = network
-            .markets()
-            .any(|market| market == transaction.decider);
         ensure!(
-            transaction.operation.is_none() || is_market,
+            transaction.operation.is_none() || is_decided_by_market(&transaction, network),
             "shard {} is to trade and decide, and is no market",
             self.decider
         );

@@ -18,6 +18,9 @@ pub(super) struct Shown {
     operation: Option<ShownOperation>,
     /// Who must sign.
     owners: Vec<String>,
+    /// Who may cancel it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    cancel: Vec<String>,
     /// Whose signature this is, and the signature: what `--signature` takes.
     #[serde(skip_serializing_if = "Option::is_none")]
     signature: Option<String>,
@@ -124,7 +127,7 @@ impl Shown {
             let credits = part.credits.iter();
             gets.extend(credits.map(|it| leg(it.account, it.asset, it.amount)));
         }
-        let owners = transaction.owners();
+        let (owners, cancel) = (transaction.owners(), transaction.cancel_keys.iter());
         Self {
             atomic: transaction.id().0.to_hex(),
             decider: transaction.decider.0,
@@ -133,6 +136,7 @@ impl Shown {
             gets,
             operation: transaction.operation.as_ref().and_then(ShownOperation::new),
             owners: owners.iter().map(IdentityKey::to_hex).collect(),
+            cancel: cancel.map(IdentityKey::to_hex).collect(),
             signature: None,
             standing: None,
         }
@@ -175,6 +179,9 @@ impl Shown {
         }
         for owner in &self.owners {
             text.push_str(&format!("must sign    {owner}\n"));
+        }
+        for owner in &self.cancel {
+            text.push_str(&format!("may cancel   {owner}\n"));
         }
         if let Some(signature) = &self.signature {
             text.push_str(&format!("signature    {signature}\n"));

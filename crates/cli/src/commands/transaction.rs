@@ -94,6 +94,11 @@ pub(crate) enum Order {
         bytes: Vec<u8>,
         expiry: Epoch,
     },
+    /// The order to abort one.
+    Cancel {
+        bytes: Vec<u8>,
+        expiry: Epoch,
+    },
 }
 
 impl Order {
@@ -143,6 +148,10 @@ impl Order {
             Self::Atomic { ref bytes, .. } => Body::SubmitAtomic {
                 from,
                 atomic: bytes.clone(),
+            },
+            Self::Cancel { ref bytes, .. } => Body::CancelAtomic {
+                from,
+                cancel: bytes.clone(),
             },
         }
     }
@@ -314,7 +323,9 @@ pub(crate) async fn carry_out(
         Ok(shown) => shown,
         Err(failure) if failure.kind() == Kind::Rejected => {
             let failure = match order {
-                Order::Atomic { expiry, .. } => with_epoch(failure, &client, *expiry).await,
+                Order::Atomic { expiry, .. } | Order::Cancel { expiry, .. } => {
+                    with_epoch(failure, &client, *expiry).await
+                }
                 _ => failure,
             };
             let body = &signed.transaction.body;

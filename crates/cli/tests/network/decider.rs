@@ -1,4 +1,5 @@
-//! A shard that decides atomic transactions is gone for a while; so are one member of each shard, and a client under way.
+//! A shard that decides atomic transactions is gone for a while; so are one member of each shard, and a client under way. Or it is told
+//! to abort before it has heard of one.
 
 use std::process::Stdio;
 
@@ -36,6 +37,39 @@ async fn pay_and_die(one: &Shard, two: &Shard) {
     client.wait().unwrap();
 }
 
+/// Requires that the owner on one shard, with the other's signature, cannot cancel there.
+fn refuses_cancel(shard: &Shard, file: &str, other: &Shard, (code, why): (i32, &str)) {
+    let signature = ["--signature", &other.sign(file)];
+    let output = shard.try_atomic(&["cancel", file, "--from-key"], &signature);
+    let story = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "{story}");
+    assert!(story.contains(why), "{story}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hold_ends_with_a_cancel() {
+    let directory = tempfile::tempdir().unwrap();
+    let root = directory.path();
+    let [one, two] = start_apart(root).await;
+    let swapped = swap(&one, &two);
+    let held = async || one.status(&swapped).as_deref() == Some("held");
+    until("the hold", || one.committee.log(2), held).await;
+
+    refuses_cancel(&one, &swapped, &two, (2, "only shard 2"));
+    let signature = ["--signature", &one.sign(&swapped)];
+    let cancelled = two.atomic(&["cancel", &swapped, "--from-key"], &signature);
+    assert_eq!(cancelled["status"], "certified", "{cancelled}");
+
+    let _relay = Relay::start([&one, &two], root.join("relay.txt"));
+    let left = (FUNDS - 2).to_string();
+    let free = async || one.shown()["free"][0]["atoms"] == left.as_str();
+    until("the end of the hold", || one.committee.log(1), free).await;
+    for shard in [&one, &two] {
+        let aborted = async || shard.status(&swapped).as_deref() == Some("aborted");
+        until("the abort", || shard.committee.log(2), aborted).await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hold_ends_when_who_decides_is_back() {
     let directory = tempfile::tempdir().unwrap();
@@ -64,6 +98,8 @@ async fn a_hold_ends_when_who_decides_is_back() {
     let arrived = async || two.shown()["free"][0]["atoms"] == got.as_str();
     until("all that was paid", || two.committee.log(1), arrived).await;
 
+    refuses_cancel(&two, &swapped, &one, (10, "is committed"));
+
     // Once, and not again from whoever comes back.
     one.committee.run(DOWN);
     two.committee.run(DOWN);
@@ -74,7 +110,8 @@ async fn a_hold_ends_when_who_decides_is_back() {
     let left = (FUNDS - PAID - 1 - 2 - 30 + 5).to_string();
     let shown = [&one, &two].map(Shard::shown);
     assert_eq!(shown[0]["free"][0]["atoms"], left);
-    assert_eq!(shown[1]["free"][0]["atoms"], got);
+    let got = (FUNDS + PAID + 30 - 5 - 1).to_string();
+    assert_eq!(shown[1]["free"][0]["atoms"], got, "less the cancel's fee");
     for account in shown {
         assert_eq!(account["held"], serde_json::Value::Array(vec![]));
     }

@@ -1,7 +1,7 @@
 //! Two shards of four validators each, which carry between them, and relays for those that do not.
 
 use std::path::{Path, PathBuf};
-use std::process::{Child, Stdio};
+use std::process::{Child, Output, Stdio};
 
 use quorate_crypto::IdentitySecret;
 use quorate_files::config::Config;
@@ -83,16 +83,27 @@ impl Shard {
     }
 
     /// `quorate atomic`, by the account's owner.
-    fn atomic(&self, before: &[&str], after: &[&str]) -> Value {
+    pub(crate) fn try_atomic(&self, before: &[&str], after: &[&str]) -> Output {
         let [key, passphrase] = ["accounts/0.json", "passphrase"]
             .map(|name| self.committee.path(name).display().to_string());
         let (url, genesis) = (self.committee.public(0), self.genesis_file());
         let begin = ["--json", "--endpoint", &url, "atomic"];
         let end = ["--passphrase-file", &passphrase, "--genesis", &genesis];
-        let output = finished(&[&begin[..], before, &[&key], &end, after].concat());
+        finished(&[&begin[..], before, &[&key], &end, after].concat())
+    }
+
+    /// The same, which must succeed.
+    pub(crate) fn atomic(&self, before: &[&str], after: &[&str]) -> Value {
+        let output = self.try_atomic(before, after);
         let story = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{story}");
         serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    /// The owner's signature for an atomic transaction.
+    pub(crate) fn sign(&self, file: &str) -> String {
+        let signed = self.atomic(&["sign", file, "--key"], &[]);
+        signed["signature"].as_str().unwrap().to_owned()
     }
 }
 
@@ -123,9 +134,13 @@ impl Drop for Relay {
     }
 }
 
-/// 30 atoms from shard 1's account to shard 2's, and 5 back: one owner signs, the other one hands it in. Gives the file that says so.
+/// 30 atoms from shard 1's account to shard 2's, and 5 back: one owner signs, the other one hands it in.
+/// Shard 2 decides, and its owner may cancel. Gives the file that says so.
 pub(crate) fn swap(one: &Shard, two: &Shard) -> String {
-    let mut text = "decider = 2\nexpiry = 0\n".to_owned();
+    let mut text = format!(
+        "decider = 2\nexpiry = 0\ncancel = [\"{}\"]\n",
+        two.owner.public()
+    );
     for (payer, payee, atoms) in [(one, two, 30), (two, one, 5)] {
         let (owner, account) = (payer.owner.public(), payee.account());
         let (from, to) = (payer.genesis.shard, payee.genesis.shard);
@@ -137,11 +152,9 @@ pub(crate) fn swap(one: &Shard, two: &Shard) -> String {
     let file = one.committee.path("swap.toml");
     std::fs::write(&file, text).unwrap();
     let file = file.display().to_string();
-    let signed = two.atomic(&["sign", &file, "--key"], &[]);
-    let signature = signed["signature"].as_str().unwrap();
     let paid = one.atomic(
         &["submit", &file, "--from-key"],
-        &["--signature", signature],
+        &["--signature", &two.sign(&file)],
     );
     assert_eq!(paid["status"], "certified", "{paid}");
     file

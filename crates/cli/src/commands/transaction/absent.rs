@@ -29,7 +29,9 @@ pub(super) async fn explain(
                 "shard {destination} is the payer's own: leave --to-shard out"
             ));
         }
-        Body::Send { from, .. } | Body::SubmitAtomic { from, .. } => (from, None),
+        Body::Send { from, .. }
+        | Body::SubmitAtomic { from, .. }
+        | Body::CancelAtomic { from, .. } => (from, None),
         _ => return failure,
     };
     let absent = async |id: &AccountId| {
