@@ -198,7 +198,7 @@ pub enum Trouble {
         why: Box<dyn Error + Send + Sync>,
     },
     /// The own shard cannot be asked.
-    #[error("the own shard: {0}")]
+    #[error("the shard that it is carried for: {0}")]
     Home(Box<dyn Error + Send + Sync>),
     /// The beacon was never told how an epoch ended.
     #[error(

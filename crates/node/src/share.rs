@@ -18,12 +18,12 @@ pub fn locate(mut config: Config) -> Config {
     let Some((found, sits)) = find(&config) else {
         return config;
     };
-    tracing::info!(
-        share = %found.display(),
-        "the committee that sits has this share of the validator, not that of share_keystore"
-    );
+    let share = found.display();
     if sits {
+        tracing::info!(%share, "the committee that sits has this share of the validator, not that of share_keystore");
         started::release(&config.share_keystore);
+    } else {
+        tracing::info!(%share, "share_keystore has no share; this one is for a committee that is not known to sit");
     }
     config.next_share_keystore.take_if(|next| *next == found);
     config.share_keystore = found;

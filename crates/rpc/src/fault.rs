@@ -347,7 +347,7 @@ impl Fault {
     /// The chain keeps no accounts.
     #[must_use]
     pub fn no_ledger() -> Self {
-        let message = "this chain keeps no accounts";
+        let message = "this chain keeps no accounts of payments; those of a market are proved by its settlement service (quorate account show)";
         Self::new(Code::FailedPrecondition, ErrorReason::NoLedger, message)
     }
 

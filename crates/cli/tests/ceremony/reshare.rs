@@ -278,6 +278,7 @@ fn what_an_abandoned_resharing_left_can_be_destroyed() {
         let shown = abandon(0, &dir).json();
         assert_eq!(shown["share_keystore"], "m0/given-up/key/share.json");
     }
+    abandon(1, &["--dir", "m1/given-up/key"]).fails(3, &["nothing was erased", "leaves --dir out"]);
     assert_eq!(abandon(1, &[]).json()["share_keystore"], Value::Null);
     for member in 0..2 {
         let late = ready(&desk, &definition, "list.bin", member, "given-up");

@@ -70,7 +70,7 @@ pub(super) fn reach(config: &Config, genesis: &Genesis) -> Result<Option<Reached
         tracing::warn!(
             shards = missing.join(" "),
             "this validator carries nothing between its shard and these (0 is the beacon): `shards` in the configuration says where \
-             they are"
+             they are. Unless a member reaches the beacon, the shard hears of no next committee"
         );
     }
     Ok(Some(Reached {

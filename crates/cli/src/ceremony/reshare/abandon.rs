@@ -59,6 +59,11 @@ pub(crate) fn run(args: &AbandonArgs, json: bool) -> Result<(), Failure> {
 
 /// The share that `reshare ready` put into a directory.
 fn share(dir: &Path, ceremony: &Ceremony) -> anyhow::Result<PathBuf> {
+    ensure!(
+        dir.exists(),
+        "nothing was erased: there is no {}. A member that has not run `reshare ready` leaves --dir out",
+        dir.display()
+    );
     let directory = Directory::open(dir)?;
     ensure!(
         directory.ceremony.id() == ceremony.id(),

@@ -46,7 +46,8 @@ impl Change {
     pub(super) fn text(&self) -> String {
         let Some(story) = &self.waits_for else {
             return match self.drawn {
-                true => "the beacon has drawn nobody since this committee began".into(),
+                true => "this shard has heard of no draw by the beacon since this committee began"
+                    .into(),
                 false => "nobody names one".into(),
             };
         };
