@@ -612,9 +612,7 @@ pub fn sitting(
     genesis: &Genesis,
 ) -> Result<(Committee, Option<NodeError>), NodeError> {
     let (committee, term) = present(&config.data_dir, genesis)?;
-    let mut refusal = rival::check(&config.data_dir, None)
-        .err()
-        .map(NodeError::from);
+    let mut refusal = rival::check(&config.data_dir, None).err();
     // Who has enrolled for a share in the place of a lost one has said that its disk is lost.
     let has_enrolled = crate::share::is_missing(config) && crate::kept::has_keys(&config.data_dir);
     if refusal.is_none() && term.is_none() && !has_enrolled {

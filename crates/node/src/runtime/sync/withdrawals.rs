@@ -20,7 +20,7 @@ use crate::api::WITHDRAWALS_MAX;
 
 /// The first pause once no peer had more. It doubles: the others may be filling in too, or have pruned them for good.
 const PAUSE: Duration = Duration::from_millis(500);
-const PAUSE_MAX: Duration = Duration::from_mins(10);
+const PAUSE_MAX: Duration = Duration::from_secs(600);
 /// The pause before which the operator is told.
 const PAUSE_TOLD: Duration = Duration::from_secs(64);
 
