@@ -221,7 +221,6 @@ impl Client {
                 "; it is not due yet, or the chain is late: try again later"
             }
             (Some(ErrorReason::PoolFull | ErrorReason::NotReady), _) => "; try again in a moment",
-            (Some(ErrorReason::ShuttingDown), _) => "; use another validator",
             (Some(ErrorReason::CeremonyIncomplete), _) => {
                 "; `quorate ceremony explain` says what it waits for"
             }

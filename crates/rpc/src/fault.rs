@@ -151,9 +151,12 @@ impl Fault {
     /// No such transaction, or none whose receipt is still kept: those of heights below `lowest` are not.
     #[must_use]
     pub fn transaction_unknown(id: &TransactionId, lowest: Height) -> Self {
-        let message = format!(
+        let mut message = format!(
             "no transaction with this id is waiting or has a receipt at height {lowest} or above, where they are kept"
         );
+        if lowest > Height(1) {
+            message.push_str("; another validator may have an older one");
+        }
         Self::new(Code::NotFound, ErrorReason::TransactionUnknown, message)
             .about("transaction", id)
             .with("lowest_receipts_height", lowest)

@@ -6,6 +6,7 @@ use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::{self, grouped};
 use quorate_rpc::admin::v1::{ConnectionState, GetStatusRequest, GetStatusResponse};
 use quorate_rpc::common::v1::ServiceInfo;
+use quorate_rpc::{ErrorReason, reason_of};
 use serde::Serialize;
 
 use crate::args::StatusArgs;
@@ -68,9 +69,17 @@ pub(crate) async fn run(args: StatusArgs, endpoint: &str, json: bool) -> Result<
         .admin()
         .get_status(within(GetStatusRequest {}, DEADLINE))
         .await;
-    let status = answer
-        .map_err(|status| client.refused(&status))?
-        .into_inner();
+    let status = answer.map_err(|status| match reason_of(&status) {
+        Some(ErrorReason::StandingBy) if args.ready => {
+            let error = anyhow!(
+                "the validator is not ready: it stands by: {}",
+                status.message()
+            );
+            Failure::new(Kind::NotReady, error)
+        }
+        _ => client.refused(&status),
+    });
+    let status = status?.into_inner();
     let info = status
         .info
         .as_ref()

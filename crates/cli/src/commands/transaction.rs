@@ -383,9 +383,14 @@ async fn with_epoch(failure: Failure, client: &Client, expiry: Epoch) -> Failure
     if (epoch..=last).contains(&expiry.0) {
         return failure;
     }
-    failure.context(format!(
+    let failure = failure.context(format!(
         "`expiry` is {expiry}, and this shard is in epoch {epoch}: it takes {epoch} to {last}"
-    ))
+    ));
+    if expiry.0 > last {
+        return failure;
+    }
+    let advice = "If it was handed in before, it may have committed: ask `quorate atomic show` before you make another one.";
+    failure.advise(advice.to_owned())
 }
 
 /// Prints what became of something that was handed in.

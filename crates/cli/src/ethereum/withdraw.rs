@@ -51,6 +51,11 @@ pub(super) async fn run(
             let error = anyhow!("{} is there already: name a new file", out.display());
             return Err(Failure::new(Kind::File, error));
         }
+        let directory = out.parent().filter(|it| !it.as_os_str().is_empty());
+        if let Some(directory) = directory.filter(|it| !it.is_dir()) {
+            let error = anyhow!("--out: there is no directory {}", directory.display());
+            return Err(Failure::new(Kind::File, error));
+        }
     }
     let market = Market::look(endpoint, &signing.trust).await?;
     let ethereum: Option<Ethereum> = market.entry(&EntryKey::Ethereum).await?;

@@ -71,6 +71,8 @@ async fn stop_one_that_stands_by(committee: &mut Committee, story: &str) {
         said.contains("STANDING_BY") && said.contains(story),
         "{said}"
     );
+    let ready = finished(&["status", "--ready", "--admin", &admin]);
+    assert_eq!(ready.status.code(), Some(20));
 
     let (said, faults) = doctor(committee);
     assert!(said.contains("the validator stands by: "), "{said}");

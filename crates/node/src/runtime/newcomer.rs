@@ -150,6 +150,10 @@ impl<'a> Newcomer<'a> {
             });
         }
         if sits && !self.is_lost {
+            // Its own turn has come, and the certificate that ends the old term has not.
+            if self.kept.can_open(Epoch(u64::MAX)) {
+                return Ok("has a seat in the committee that is about to begin");
+            }
             return Ok(
                 "this validator sits, and its data directory is empty: correct `data_dir`, or, if that is lost, start with --lost-disk",
             );

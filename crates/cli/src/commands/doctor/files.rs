@@ -194,7 +194,7 @@ fn outside(
         .any(|share| seat::is_taken(share));
     found.push(if comes || awaits_share(config) {
         let says = format!(
-            "not in the committee of epoch {epoch} yet: start with --stand-by, and it takes its seat in the next one"
+            "not in the committee of epoch {epoch} yet: if it runs with --stand-by, it takes its seat in the next one"
         );
         Finding::warn("committee", says)
     } else {

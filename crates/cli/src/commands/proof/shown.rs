@@ -6,7 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use quorate_console::failure::Failure;
 use quorate_console::output;
 use quorate_light::VerifiedBundle;
-use quorate_types::{Account, Claim, Encode, Outcome, Receipt};
+use quorate_types::{Account, Claim, Encode, MarketEvent, Outcome, Receipt};
 use serde::Serialize;
 
 use crate::commands::account::ShownBalance;
@@ -58,11 +58,39 @@ enum ShownClaim {
         transaction: String,
         outcome: String,
         deltas: Vec<ShownDelta>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        withdrawal: Option<ShownWithdrawal>,
     },
     Entry {
         key: String,
         value: String,
     },
+}
+
+/// Whom a vault pays for a receipt, once for each number.
+#[derive(Serialize)]
+struct ShownWithdrawal {
+    number: u64,
+    destination: String,
+}
+
+impl ShownWithdrawal {
+    fn of(outcome: &Outcome) -> Option<Self> {
+        let Outcome::Market { events, .. } = outcome else {
+            return None;
+        };
+        events.iter().find_map(|event| match event {
+            MarketEvent::Withdrawn {
+                number,
+                destination,
+                ..
+            } => Some(Self {
+                number: *number,
+                destination: destination.to_hex(),
+            }),
+            _ => None,
+        })
+    }
 }
 
 /// Prints what was proved, and whose key it was proved with.
@@ -134,6 +162,7 @@ impl ShownClaim {
             transaction: receipt.transaction.to_hex(),
             outcome,
             deltas: ShownDelta::all(&receipt.outcome),
+            withdrawal: ShownWithdrawal::of(&receipt.outcome),
         }
     }
 
@@ -173,6 +202,7 @@ impl ShownClaim {
                 transaction,
                 outcome,
                 deltas,
+                withdrawal,
             } => {
                 let mut lines = vec![
                     (
@@ -186,6 +216,9 @@ impl ShownClaim {
                     lines.push(("mind", note.into()));
                 }
                 lines.extend(deltas.iter().map(|delta| ("changed", delta.text())));
+                let paid =
+                    |it: &ShownWithdrawal| format!("number {}, to {}", it.number, it.destination);
+                lines.extend(withdrawal.iter().map(|it| ("withdrawal", paid(it))));
                 lines
             }
             Self::Entry { key, value } => vec![
@@ -227,4 +260,31 @@ fn time_of(timestamp_ms: u64) -> String {
     // Years that a date of four digits cannot tell are a made-up chain's.
     let told = time.filter(|_| timestamp_ms < YEAR_10000_MS);
     told.map_or_else(|| format!("{timestamp_ms} ms"), httpdate::fmt_http_date)
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_types::{AccountId, AssetId, Hash32, TransactionId};
+
+    use super::*;
+
+    #[test]
+    fn the_receipt_of_a_withdrawal_says_whom_it_pays() {
+        let event = MarketEvent::Withdrawn {
+            number: 7,
+            account: AccountId([1; 32]),
+            asset: AssetId(0),
+            amount: 5,
+            destination: Hash32([0xab; 32]),
+        };
+        let claim = ShownClaim::receipt(&Receipt {
+            transaction: TransactionId([2; 32]),
+            outcome: Outcome::Market {
+                deltas: Vec::new(),
+                events: vec![event],
+            },
+        });
+        let line = ("withdrawal", format!("number 7, to {}", "ab".repeat(32)));
+        assert_eq!(claim.lines().last(), Some(&line));
+    }
 }
