@@ -23,7 +23,7 @@ use quorate_types::{DomainTag, Encode, IdentityKey, IdentitySignature, Network a
 
 use crate::args::{AtomicCommand, AtomicFile, AtomicHanding, Wait};
 use crate::commands::transaction::{self, Order};
-use file::File;
+use file::{File, is_decided_by_market};
 use shown::{Shown, Standing};
 
 pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
@@ -173,11 +173,6 @@ async fn hand_in(
     let (key, signing) = (&handing.from_key, &handing.signing);
     let carried = transaction::carry_out(order, key, signing, None, endpoint, json);
     Box::pin(carried).await
-}
-
-fn is_decided_by_market(transaction: &AtomicTransaction, network: &Facts) -> bool {
-    let mut markets = network.markets();
-    markets.any(|market| market == transaction.decider)
 }
 
 /// Nobody is to sign in the belief that there is a way back.

@@ -13,7 +13,6 @@ use quorate_types::{
 };
 use serde::Deserialize;
 
-use super::is_decided_by_market;
 use crate::args::{account_id, atoms, owner};
 
 #[derive(Debug, Deserialize)]
@@ -90,6 +89,11 @@ struct Lots {
 
 fn nothing() -> [String; 2] {
     ["0".to_owned(), "0".to_owned()]
+}
+
+pub(super) fn is_decided_by_market(transaction: &AtomicTransaction, network: &Shards) -> bool {
+    let mut markets = network.markets();
+    markets.any(|market| market == transaction.decider)
 }
 
 impl File {
