@@ -48,7 +48,7 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
                 return Err(Failure::new(Kind::Usage, error));
             }
             let signature = sign(&owner, &transaction);
-            let shown = Shown::new(&transaction).signed(&owner.public(), &signature);
+            let shown = Shown::new(&transaction, &network).signed(&owner.public(), &signature);
             output::print(json, &shown, Shown::text)?;
             Ok(())
         }
@@ -186,7 +186,7 @@ fn warn_of_void_cancel(transaction: &AtomicTransaction, network: &Facts) {
 }
 
 async fn show(file: &AtomicFile, endpoint: &str, json: bool) -> Result<(), Failure> {
-    let (transaction, _) = read(&file.file, &file.genesis)?;
+    let (transaction, network) = read(&file.file, &file.genesis)?;
     let client = Client::connect(endpoint).await?;
     let shard = client.info().await?.shard.map(ShardId);
     let shard = shard.ok_or_else(|| client.incomplete("shard"))?;
@@ -194,7 +194,7 @@ async fn show(file: &AtomicFile, endpoint: &str, json: bool) -> Result<(), Failu
     let (decider, id) = (transaction.decider, transaction.id());
     let (found, epoch) = status_in_epoch(&client, shards.key(shard)?, decider, id).await?;
     let standing = Standing::of((shard, epoch), found.as_ref(), transaction.expiry);
-    let shown = Shown::new(&transaction).standing(standing);
+    let shown = Shown::new(&transaction, &network).standing(standing);
     output::print(json, &shown, Shown::text)?;
     Ok(())
 }

@@ -3,8 +3,10 @@
 use quorate_console::decimal;
 use quorate_crossing::{AtomicStatus, AtomicTransaction, Operation, Outcome};
 use quorate_settlement::{Joint, JointBody, Leg};
-use quorate_types::{Decode, Epoch, IdentityKey, IdentitySignature, ShardId};
+use quorate_types::{Decode, Epoch, IdentityKey, IdentitySignature, Network, ShardId};
 use serde::Serialize;
+
+use super::file::is_decided_by_market;
 
 /// An atomic transaction, as `quorate atomic` prints it.
 #[derive(Serialize)]
@@ -18,7 +20,7 @@ pub(super) struct Shown {
     operation: Option<ShownOperation>,
     /// Who must sign.
     owners: Vec<String>,
-    /// Who may cancel it.
+    /// Who may cancel it: nobody where a market decides, whatever the file says.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     cancel: Vec<String>,
     /// Whose signature this is, and the signature: what `--signature` takes.
@@ -111,7 +113,7 @@ impl Standing {
 }
 
 impl Shown {
-    pub(super) fn new(transaction: &AtomicTransaction) -> Self {
+    pub(super) fn new(transaction: &AtomicTransaction, network: &Network) -> Self {
         let (mut pays, mut gets) = (Vec::new(), Vec::new());
         for part in &transaction.participants {
             let leg = |account: quorate_types::AccountId, asset: quorate_types::AssetId, amount| {
@@ -128,6 +130,7 @@ impl Shown {
             gets.extend(credits.map(|it| leg(it.account, it.asset, it.amount)));
         }
         let (owners, cancel) = (transaction.owners(), transaction.cancel_keys.iter());
+        let cancel = cancel.filter(|_| !is_decided_by_market(transaction, network));
         Self {
             atomic: transaction.id().0.to_hex(),
             decider: transaction.decider.0,
