@@ -216,6 +216,9 @@ fn main() {
     // Out.
     let withdrawn = quorate.json(&withdraw);
     assert_eq!(withdrawn["proof"], "paid.proof");
+    let id = withdrawn["transaction"].as_str().unwrap();
+    let paid = json!({ "number": 0, "destination": hex::encode(friend.into_word()) });
+    assert_eq!(quorate.json(&format!("tx show {id}"))["withdrawal"], paid);
     let left = [Json::Null, atoms(PAID_IN - PAID_OUT)];
     assert_eq!(quorate.balances(account), left);
     let proof = light::arguments(&std::fs::read(quorate.net.join("paid.proof")).unwrap());

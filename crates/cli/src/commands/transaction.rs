@@ -1,6 +1,7 @@
 //! `quorate tx`.
 
 mod absent;
+mod effects;
 mod handed;
 mod witnesses;
 
@@ -18,8 +19,8 @@ use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::Keystore;
 use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_types::{
-    AccountId, AssetId, BalanceDelta, Body, Bucket, Delta, Epoch, Hash32, IdentityKey, Outcome,
-    Predecessor, Round, ShardId, Transaction, TransactionId,
+    AccountId, AssetId, Body, Epoch, Hash32, IdentityKey, Outcome, Predecessor, Round, ShardId,
+    Transaction, TransactionId,
 };
 use serde::Serialize;
 
@@ -28,6 +29,7 @@ use super::follow::{self, Destination};
 use super::run::Stop;
 use crate::args::{SigningArgs, TransactionCommand, TrustArgs, Wait};
 use crate::owner::NOBODYS;
+pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 pub(crate) use handed::{Handed, Signed};
 pub(crate) use witnesses::Witnesses;
 
@@ -48,6 +50,8 @@ pub(crate) struct Shown {
     agreed: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deltas: Vec<ShownDelta>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    withdrawal: Option<ShownWithdrawal>,
     /// What became of it on another shard.
     #[serde(skip_serializing_if = "Option::is_none")]
     arrived: Option<follow::Arrived>,
@@ -65,6 +69,7 @@ impl Shown {
             height: None,
             agreed: None,
             deltas: Vec::new(),
+            withdrawal: None,
             arrived: None,
             verified: false,
             trusted: trust.source.clone(),
@@ -154,61 +159,6 @@ impl Order {
                 cancel: bytes.clone(),
             },
         }
-    }
-}
-
-/// What a transaction did to an account's balance of an asset.
-#[derive(Serialize)]
-pub(crate) struct ShownDelta {
-    account: String,
-    asset: u32,
-    atoms: String,
-    /// Which of an account's balances on a market: `free` or `collateral`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    balance: Option<&'static str>,
-}
-
-impl ShownDelta {
-    fn new(delta: &Delta) -> Self {
-        Self {
-            account: delta.account.to_hex(),
-            asset: delta.asset.0,
-            atoms: delta.change.to_string(),
-            balance: None,
-        }
-    }
-
-    /// The same on a market.
-    fn on_market(delta: &BalanceDelta) -> Self {
-        Self {
-            account: delta.account.to_hex(),
-            asset: delta.asset.0,
-            atoms: delta.change.to_string(),
-            balance: Some(match delta.bucket {
-                Bucket::Free => "free",
-                Bucket::Collateral => "collateral",
-            }),
-        }
-    }
-
-    /// All that an outcome changed.
-    pub(crate) fn all(outcome: &Outcome) -> Vec<Self> {
-        match outcome {
-            Outcome::Applied { deltas } => deltas.iter().map(Self::new).collect(),
-            Outcome::Market { deltas, .. } => deltas.iter().map(Self::on_market).collect(),
-            Outcome::Rejected { .. } => Vec::new(),
-        }
-    }
-
-    pub(crate) fn text(&self) -> String {
-        let Self {
-            account,
-            asset,
-            atoms,
-            balance,
-        } = self;
-        let balance = balance.map_or_else(String::new, |balance| format!(", {balance}"));
-        format!("{account} asset {asset}: {atoms} atoms{balance}")
     }
 }
 
@@ -517,6 +467,7 @@ fn judge(
         return Err(Failure::new(Kind::Rejected, error));
     }
     shown.deltas = ShownDelta::all(&receipt.outcome);
+    shown.withdrawal = ShownWithdrawal::of(&receipt.outcome);
     Ok(())
 }
 
@@ -551,6 +502,9 @@ pub(crate) fn text(shown: &Shown) -> String {
     }
     for delta in &shown.deltas {
         text.push_str(&format!("changed      {}\n", delta.text()));
+    }
+    if let Some(withdrawal) = &shown.withdrawal {
+        text.push_str(&format!("withdrawal   {}\n", withdrawal.text()));
     }
     if let Some(arrived) = &shown.arrived {
         text.push_str(&arrived.text());

@@ -6,11 +6,11 @@ use std::time::{Duration, UNIX_EPOCH};
 use quorate_console::failure::Failure;
 use quorate_console::output;
 use quorate_light::VerifiedBundle;
-use quorate_types::{Account, Claim, Encode, MarketEvent, Outcome, Receipt};
+use quorate_types::{Account, Claim, Encode, Outcome, Receipt};
 use serde::Serialize;
 
 use crate::commands::account::ShownBalance;
-use crate::commands::transaction::ShownDelta;
+use crate::commands::transaction::{ShownDelta, ShownWithdrawal};
 
 /// The first millisecond that has no date of four digits for its year.
 const YEAR_10000_MS: u64 = 253_402_300_800_000;
@@ -65,32 +65,6 @@ enum ShownClaim {
         key: String,
         value: String,
     },
-}
-
-/// Whom a vault pays for a receipt, once for each number.
-#[derive(Serialize)]
-struct ShownWithdrawal {
-    number: u64,
-    destination: String,
-}
-
-impl ShownWithdrawal {
-    fn of(outcome: &Outcome) -> Option<Self> {
-        let Outcome::Market { events, .. } = outcome else {
-            return None;
-        };
-        events.iter().find_map(|event| match event {
-            MarketEvent::Withdrawn {
-                number,
-                destination,
-                ..
-            } => Some(Self {
-                number: *number,
-                destination: destination.to_hex(),
-            }),
-            _ => None,
-        })
-    }
 }
 
 /// Prints what was proved, and whose key it was proved with.
@@ -216,9 +190,7 @@ impl ShownClaim {
                     lines.push(("mind", note.into()));
                 }
                 lines.extend(deltas.iter().map(|delta| ("changed", delta.text())));
-                let paid =
-                    |it: &ShownWithdrawal| format!("number {}, to {}", it.number, it.destination);
-                lines.extend(withdrawal.iter().map(|it| ("withdrawal", paid(it))));
+                lines.extend(withdrawal.iter().map(|it| ("withdrawal", it.text())));
                 lines
             }
             Self::Entry { key, value } => vec![
@@ -264,7 +236,7 @@ fn time_of(timestamp_ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_types::{AccountId, AssetId, Hash32, TransactionId};
+    use quorate_types::{AccountId, AssetId, Hash32, MarketEvent, TransactionId};
 
     use super::*;
 
