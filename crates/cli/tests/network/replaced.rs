@@ -29,6 +29,12 @@ async fn a_validator_that_was_off_for_three_terms_is_told_that_it_was_replaced()
     committee.kill(OFF);
     let leaver = identity(&committee.path("validator-3/identity.json")).to_hex();
     let newcomer = peer.identity.to_hex();
+    let story = || std::fs::read_to_string(committee.path("newcomer/log.txt")).unwrap();
+    let advice = format!("quorate epoch next --join {newcomer}");
+    until("the newcomer's advice", story, async || {
+        story().contains(&advice)
+    })
+    .await;
     let change = ["--leave", &leaver, "--join", &newcomer];
     for (turn, change) in (1..).zip([&change[..], &[], &[]]) {
         for index in 0..OFF {

@@ -132,23 +132,30 @@ impl<'a> Newcomer<'a> {
         let progress = Progress::from_bytes(&answer.change);
         let progress =
             progress.map_err(|_| "the committee of this chain does not change by itself")?;
-        Ok((None, self.enrol(&progress).await?.into()))
-    }
-
-    /// Enrols if that is due, and says how it stands.
-    async fn enrol(&mut self, progress: &Progress) -> Result<&'static str, String> {
         let own = self.identity.public();
         let sits = progress.sitting.iter().any(|sitter| sitter.identity == own);
         if !sits && !progress.is_expected(&own) {
-            let network = self.genesis.network.as_ref();
-            let drawn = network.is_some_and(|network| network.beacon.is_some());
-            return Ok(match drawn && self.genesis.shard != ShardId::BEACON {
-                true => "waits until the beacon draws this validator",
-                false => {
-                    "waits until members of the committee name this validator: quorate epoch next --join IDENTITY"
-                }
-            });
+            return Ok((None, self.waits_for()));
         }
+        Ok((None, self.enrol(&progress, sits).await?.into()))
+    }
+
+    /// What must happen before somebody may enrol who neither sits nor is expected.
+    fn waits_for(&self) -> String {
+        let network = self.genesis.network.as_ref();
+        let drawn = network.is_some_and(|network| network.beacon.is_some());
+        if drawn && self.genesis.shard != ShardId::BEACON {
+            return "waits until the beacon draws this validator".into();
+        }
+        let own = self.identity.public();
+        format!(
+            "waits until members of the committee name this validator: quorate epoch next --join {own}"
+        )
+    }
+
+    /// Enrols if that is due, and says how it stands.
+    async fn enrol(&mut self, progress: &Progress, sits: bool) -> Result<&'static str, String> {
+        let own = self.identity.public();
         if sits && !self.is_lost {
             // Its own turn has come, and the certificate that ends the old term has not.
             if self.kept.can_open(Epoch(u64::MAX)) {
