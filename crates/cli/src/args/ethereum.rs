@@ -68,7 +68,7 @@ pub(crate) struct EthereumWithdrawArgs {
     #[arg(long, default_value = "0", value_parser = asset_id)]
     pub(crate) asset: AssetId,
     /// How many atoms.
-    #[arg(long, value_parser = atoms)]
+    #[arg(long, value_parser = some_atoms)]
     pub(crate) amount: u128,
     /// Where to write the proof that the vault pays for; nothing must be there. Without it, `quorate proof get receipt` fetches the
     /// proof later.
@@ -100,6 +100,14 @@ fn address(text: &str) -> Result<EthereumAddress, String> {
     Ok(address)
 }
 
+/// An amount that is worth the gas of a proof.
+fn some_atoms(text: &str) -> Result<u128, String> {
+    match atoms(text)? {
+        0 => Err("the vault would pay nothing: withdraw one atom or more".into()),
+        amount => Ok(amount),
+    }
+}
+
 fn root(text: &str) -> Result<Hash32, String> {
     let digits = text.strip_prefix("0x").unwrap_or(text);
     hexadecimal(digits, Hash32::from_hex(digits), Hash32::LENGTH)
@@ -108,6 +116,27 @@ fn root(text: &str) -> Result<Hash32, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nobody_withdraws_nothing() {
+        let parsed = |amount| {
+            let to = "0xde709f2102306220921060314715629080e2fb77";
+            let command = EthereumWithdrawArgs::augment_args(clap::Command::new("withdraw"));
+            command.try_get_matches_from([
+                "withdraw",
+                "--from-key",
+                "ada.json",
+                "--passphrase-file",
+                "words",
+                "--to",
+                to,
+                "--amount",
+                amount,
+            ])
+        };
+        parsed("1").unwrap();
+        assert!(parsed("0").unwrap_err().to_string().contains("pay nothing"));
+    }
 
     #[test]
     fn addresses_are_whole_and_their_checksums_right() {
