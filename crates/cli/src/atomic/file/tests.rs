@@ -1,6 +1,7 @@
 use quorate_types::{AccountId, ChainId, GenesisAsset, NetworkShard, ThresholdKey};
 
 use super::*;
+use crate::atomic::shown::Shown;
 
 /// Two shards of payments and a market.
 fn network() -> Shards {
@@ -89,4 +90,16 @@ fn what_is_wrong_with_a_file_is_said() {
         let story = format!("{error:#}");
         assert!(story.contains(part), "{part} is missing in: {story}");
     }
+}
+
+#[test]
+fn nobody_is_shown_a_way_back_where_a_market_decides() {
+    let may_cancel = |text: &str| {
+        let transaction = read(&format!("cancel = [\"ADA-KEY\"]\n{text}")).unwrap();
+        let shown = Shown::new(&transaction, &network());
+        shown.text().contains("may cancel")
+    };
+    assert!(!may_cancel(EXAMPLE));
+    let (payments, _) = EXAMPLE.split_once("[trade]").unwrap();
+    assert!(may_cancel(&payments.replace("decider = 3", "decider = 1")));
 }
