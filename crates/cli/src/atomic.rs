@@ -14,12 +14,16 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::shards::Shards;
 use quorate_console::{shell, tell};
-use quorate_crossing::{AtomicTransaction, Cancel, Network, SignedAtomic, Verified};
+use quorate_crossing::{
+    AtomicStatus, AtomicTransaction, Cancel, Network, Outcome, SignedAtomic, Verified,
+};
 use quorate_crypto::IdentitySecret;
 use quorate_files::genesis_file;
 use quorate_files::keystore::Keystore;
 use quorate_files::read_text;
-use quorate_types::{DomainTag, Encode, IdentityKey, IdentitySignature, Network as Facts, ShardId};
+use quorate_types::{
+    DomainTag, Encode, Epoch, IdentityKey, IdentitySignature, Network as Facts, ShardId,
+};
 
 use crate::args::{AtomicCommand, AtomicFile, AtomicHanding, Wait};
 use crate::commands::transaction::{self, Order};
@@ -114,11 +118,28 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
     let signed = gather(transaction, &payer, &handing.signature)?;
     Verified::<SignedAtomic>::check(signed.clone(), &Network::of(&network))
         .or_fail(Kind::Unverified)?;
+    let ((shard, _), known) = ask(&signed.transaction, genesis, endpoint).await?;
+    let outcome = match known {
+        Some(AtomicStatus::Decided { outcome }) => Some(outcome),
+        Some(AtomicStatus::Refused) => Some(Outcome::Abort),
+        Some(AtomicStatus::Pending { .. } | AtomicStatus::Held) | None => None,
+    };
+    if outcome == Some(Outcome::Abort) {
+        let error = anyhow!(
+            "it can never commit, as shard {shard} proves: nothing is handed in, and no fee is due"
+        );
+        let advice = "To try again, give the file another `nonce`, and have everybody sign that.";
+        return Err(Failure::new(Kind::Rejected, error).advise(advice.to_owned()));
+    }
     let order = Order::Atomic {
         bytes: signed.to_bytes(),
         expiry: signed.transaction.expiry,
     };
     hand_in(&order, handing, endpoint, json).await?;
+    if outcome == Some(Outcome::Commit) {
+        tell!("It had committed already, and does not happen a second time.");
+        return Ok(());
+    }
     let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
     let files = [genesis.as_os_str(), handing.file.as_os_str()];
     let show = shell::command(show.into_iter().chain(files));
@@ -185,15 +206,25 @@ fn warn_of_void_cancel(transaction: &AtomicTransaction, network: &Facts) {
     }
 }
 
-async fn show(file: &AtomicFile, endpoint: &str, json: bool) -> Result<(), Failure> {
-    let (transaction, network) = read(&file.file, &file.genesis)?;
+/// The endpoint's shard and its epoch, and what it proves of the transaction.
+async fn ask(
+    transaction: &AtomicTransaction,
+    genesis: &Path,
+    endpoint: &str,
+) -> Result<((ShardId, Epoch), Option<AtomicStatus>), Failure> {
     let client = Client::connect(endpoint).await?;
     let shard = client.info().await?.shard.map(ShardId);
     let shard = shard.ok_or_else(|| client.incomplete("shard"))?;
-    let shards = Shards::read(&file.genesis)?;
+    let shards = Shards::read(genesis)?;
     let (decider, id) = (transaction.decider, transaction.id());
     let (found, epoch) = status_in_epoch(&client, shards.key(shard)?, decider, id).await?;
-    let standing = Standing::of((shard, epoch), found.as_ref(), transaction.expiry);
+    Ok(((shard, epoch), found))
+}
+
+async fn show(file: &AtomicFile, endpoint: &str, json: bool) -> Result<(), Failure> {
+    let (transaction, network) = read(&file.file, &file.genesis)?;
+    let (asked, found) = ask(&transaction, &file.genesis, endpoint).await?;
+    let standing = Standing::of(asked, found.as_ref(), transaction.expiry);
     let shown = Shown::new(&transaction, &network).standing(standing);
     output::print(json, &shown, Shown::text)?;
     Ok(())

@@ -22,6 +22,7 @@ pub(crate) enum AtomicCommand {
         passphrase: PassphraseArgs,
     },
     /// Hands it in, with everybody's signatures, at a shard where something is paid. That shard's fee is due whatever becomes of it.
+    /// What that shard has refused or knows to be aborted is not handed in again.
     Submit(AtomicHanding),
     /// Aborts it, unless it is committed: at the shard that decides, by an owner whom the file names in `cancel`, who pays a fee there.
     Cancel(AtomicHanding),

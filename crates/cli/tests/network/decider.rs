@@ -37,10 +37,10 @@ async fn pay_and_die(one: &Shard, two: &Shard) {
     client.wait().unwrap();
 }
 
-/// Requires that the owner on one shard, with the other's signature, cannot cancel there.
-fn refuses_cancel(shard: &Shard, file: &str, other: &Shard, (code, why): (i32, &str)) {
+/// Requires an exit code and words of a command that the owner on one shard gives there, with the other's signature.
+fn answers(command: &str, shard: &Shard, file: &str, other: &Shard, (code, why): (i32, &str)) {
     let signature = ["--signature", &other.sign(file)];
-    let output = shard.try_atomic(&["cancel", file, "--from-key"], &signature);
+    let output = shard.try_atomic(&[command, file, "--from-key"], &signature);
     let story = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{story}");
     assert!(story.contains(why), "{story}");
@@ -55,7 +55,7 @@ async fn a_hold_ends_with_a_cancel() {
     let held = async || one.status(&swapped).as_deref() == Some("held");
     until("the hold", || one.committee.log(2), held).await;
 
-    refuses_cancel(&one, &swapped, &two, (2, "only shard 2"));
+    answers("cancel", &one, &swapped, &two, (2, "only shard 2"));
     let signature = ["--signature", &one.sign(&swapped)];
     let cancelled = two.atomic(&["cancel", &swapped, "--from-key"], &signature);
     assert_eq!(cancelled["status"], "certified", "{cancelled}");
@@ -68,6 +68,9 @@ async fn a_hold_ends_with_a_cancel() {
         let aborted = async || shard.status(&swapped).as_deref() == Some("aborted");
         until("the abort", || shard.committee.log(2), aborted).await;
     }
+
+    answers("submit", &one, &swapped, &two, (10, "can never commit"));
+    assert_eq!(one.shown()["free"][0]["atoms"], left, "no fee");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -98,7 +101,8 @@ async fn a_hold_ends_when_who_decides_is_back() {
     let arrived = async || two.shown()["free"][0]["atoms"] == got.as_str();
     until("all that was paid", || two.committee.log(1), arrived).await;
 
-    refuses_cancel(&two, &swapped, &one, (10, "is committed"));
+    answers("cancel", &two, &swapped, &one, (10, "is committed"));
+    answers("submit", &one, &swapped, &two, (0, "had committed already"));
 
     // Once, and not again from whoever comes back.
     one.committee.run(DOWN);
@@ -107,9 +111,12 @@ async fn a_hold_ends_when_who_decides_is_back() {
         let height = shard.committee.highest(&[0]).await;
         shard.committee.reach(&ALL, height + 20).await;
     }
-    let left = (FUNDS - PAID - 1 - 2 - 30 + 5).to_string();
+    let left = (FUNDS - PAID - 1 - 2 - 30 + 5 - 2).to_string();
     let shown = [&one, &two].map(Shard::shown);
-    assert_eq!(shown[0]["free"][0]["atoms"], left);
+    assert_eq!(
+        shown[0]["free"][0]["atoms"], left,
+        "less two submissions' fees"
+    );
     let got = (FUNDS + PAID + 30 - 5 - 1).to_string();
     assert_eq!(shown[1]["free"][0]["atoms"], got, "less the cancel's fee");
     for account in shown {
