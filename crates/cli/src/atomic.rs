@@ -65,7 +65,12 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
 fn read(path: &Path, genesis: &Path) -> Result<(AtomicTransaction, Facts), Failure> {
     let network = genesis_file::read(genesis).or_fail(Kind::File)?.network;
     let network = network
-        .with_context(|| format!("the chain of {} stands alone", genesis.display()))
+        .with_context(|| {
+            format!(
+                "the chain of {} stands alone: atomic transactions take a network of shards",
+                genesis.display()
+            )
+        })
         .or_fail(Kind::File)?;
     let text = read_text(path)
         .with_context(|| format!("cannot read {}", path.display()))
@@ -114,6 +119,13 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
     let genesis = genesis_of(handing)?;
     let (transaction, network) = read(&handing.file, genesis)?;
     warn_of_void_cancel(&transaction, &network);
+    let own = genesis_file::read(genesis).or_fail(Kind::File)?.shard;
+    if network.markets().any(|market| market == own) {
+        let error = anyhow!(
+            "shard {own} is a market: give the endpoint and the genesis file of a shard of payments that the file names in `[[pays]]`"
+        );
+        return Err(Failure::new(Kind::Usage, error));
+    }
     let payer = transaction::open(&handing.from_key, &handing.signing)?;
     let signed = gather(transaction, &payer, &handing.signature)?;
     Verified::<SignedAtomic>::check(signed.clone(), &Network::of(&network))
@@ -128,7 +140,7 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
         let error = anyhow!(
             "it can never commit, as shard {shard} proves: nothing is handed in, and no fee is due"
         );
-        let advice = "To try again, give the file another `nonce`, and have everybody sign that.";
+        let advice = "To try again, mend the cause (docs/settlement.md lists them), give the file another `nonce`, and have everybody sign that.";
         return Err(Failure::new(Kind::Rejected, error).advise(advice.to_owned()));
     }
     let order = Order::Atomic {
