@@ -398,10 +398,10 @@ impl Fault {
         Self::new(Code::NotFound, ErrorReason::SyncPointGone, message)
     }
 
-    /// A question about other shards to a network of one.
+    /// A question about other shards to a network of one, or to a beacon.
     #[must_use]
     pub fn no_other_shards() -> Self {
-        let message = "the network has one shard";
+        let message = "this chain pays no other shard: it stands alone, or is a beacon";
         Self::new(
             Code::FailedPrecondition,
             ErrorReason::NoOtherShards,
