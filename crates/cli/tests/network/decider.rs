@@ -69,6 +69,8 @@ async fn a_hold_ends_with_a_cancel() {
         until("the abort", || shard.committee.log(2), aborted).await;
     }
 
+    let height = one.committee.highest(&ALL).await;
+    one.committee.reach(&ALL, height).await;
     answers("submit", &one, &swapped, &two, (10, "can never commit"));
     assert_eq!(one.shown()["free"][0]["atoms"], left, "no fee");
 }
@@ -102,6 +104,8 @@ async fn a_hold_ends_when_who_decides_is_back() {
     until("all that was paid", || two.committee.log(1), arrived).await;
 
     answers("cancel", &two, &swapped, &one, (10, "is committed"));
+    let height = one.committee.highest(&[2]).await;
+    one.committee.reach(&[0], height).await;
     answers("submit", &one, &swapped, &two, (0, "had committed already"));
 
     // Once, and not again from whoever comes back.
