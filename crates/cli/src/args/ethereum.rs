@@ -100,7 +100,7 @@ fn address(text: &str) -> Result<EthereumAddress, String> {
     Ok(address)
 }
 
-/// An amount that is worth the gas of a proof.
+/// An amount above zero.
 fn some_atoms(text: &str) -> Result<u128, String> {
     match atoms(text)? {
         0 => Err("the vault would pay nothing: withdraw one atom or more".into()),
