@@ -88,21 +88,21 @@ use state::{Shard, State, Turn};
 
 /// One replica of the beacon.
 #[derive(Clone, Debug)]
-pub struct Beacon<V> {
+pub struct Beacon {
     state: State,
-    verifier: V,
+    verifier: &'static dyn Verifier,
     /// Those of the beacon's chain. They stand in its state, not in the engine's.
     rules: RulesNumber,
     #[cfg(test)]
     pub(crate) mutation: Option<Mutation>,
 }
 
-impl<V: Verifier> Beacon<V> {
+impl Beacon {
     /// The replica whose [`Beacon::to_bytes`] these are.
     ///
     /// # Errors
     /// The bytes are no encoding of a state. What they say is believed: compare [`Beacon::state_hash`].
-    pub fn restore(bytes: &[u8], verifier: V) -> Result<Self, CodecError> {
+    pub fn restore(bytes: &[u8], verifier: &'static dyn Verifier) -> Result<Self, CodecError> {
         let beacon = Self::of(State::from_bytes(bytes)?, verifier);
         if let Turn::Frozen(frozen) = &beacon.state.turn
             && beacon.registry_of(&frozen.seats).is_err()
@@ -114,7 +114,7 @@ impl<V: Verifier> Beacon<V> {
         Ok(beacon)
     }
 
-    fn of(state: State, verifier: V) -> Self {
+    fn of(state: State, verifier: &'static dyn Verifier) -> Self {
         Self {
             state,
             verifier,
@@ -323,7 +323,7 @@ impl<V: Verifier> Beacon<V> {
         validators.register(
             parameters,
             registration,
-            &self.verifier,
+            self.verifier,
             #[cfg(test)]
             self.mutation,
         )
@@ -341,7 +341,7 @@ impl<V: Verifier> Beacon<V> {
         validators.depart(
             parameters,
             departure,
-            &self.verifier,
+            self.verifier,
             #[cfg(test)]
             self.mutation,
         )

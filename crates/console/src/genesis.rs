@@ -50,7 +50,7 @@ pub fn bound(mut shards: Vec<Genesis>, beacon: Option<Genesis>) -> anyhow::Resul
         genesis.network = Some(network.clone());
         genesis.validate()?;
         if genesis.beacon.is_some() {
-            Beacon::new(Founding::of(genesis)?, CryptoVerifier).context("the beacon's part")?;
+            Beacon::new(Founding::of(genesis)?, &CryptoVerifier).context("the beacon's part")?;
         }
     }
     Ok(shards)

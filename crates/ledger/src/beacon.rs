@@ -29,10 +29,10 @@ const PIECE_BYTES: usize = 48 * 1024;
 
 /// The engine's newest state. Copies are the same engine.
 #[derive(Clone, Debug)]
-pub struct SharedBeacon(Arc<Mutex<Beacon<CryptoVerifier>>>);
+pub struct SharedBeacon(Arc<Mutex<Beacon>>);
 
 impl SharedBeacon {
-    fn new(beacon: Beacon<CryptoVerifier>) -> Self {
+    fn new(beacon: Beacon) -> Self {
         Self(Arc::new(Mutex::new(beacon)))
     }
 
@@ -40,7 +40,7 @@ impl SharedBeacon {
     pub(crate) fn genesis(genesis: &Genesis) -> Result<Self, LedgerError> {
         Ok(Self::new(Beacon::new(
             Founding::of(genesis)?,
-            CryptoVerifier,
+            &CryptoVerifier,
         )?))
     }
 
@@ -51,7 +51,7 @@ impl SharedBeacon {
     ) -> Result<Self, LedgerError> {
         let mut bytes = height.to_bytes();
         bytes.extend(pieces.flatten());
-        let beacon = Beacon::restore(&bytes, CryptoVerifier).map_err(LedgerError::BeaconState)?;
+        let beacon = Beacon::restore(&bytes, &CryptoVerifier).map_err(LedgerError::BeaconState)?;
         Ok(Self::new(beacon))
     }
 
@@ -69,11 +69,11 @@ impl SharedBeacon {
     ///
     /// # Panics
     /// If execution has panicked: the state may be half of a commit then.
-    pub fn with<T>(&self, read: impl FnOnce(&Beacon<CryptoVerifier>) -> T) -> T {
+    pub fn with<T>(&self, read: impl FnOnce(&Beacon) -> T) -> T {
         self.with_mut(|beacon| read(beacon))
     }
 
-    fn with_mut<T>(&self, change: impl FnOnce(&mut Beacon<CryptoVerifier>) -> T) -> T {
+    fn with_mut<T>(&self, change: impl FnOnce(&mut Beacon) -> T) -> T {
         let beacon = self.0.lock();
         change(&mut beacon.expect("execution has not panicked in the middle of a commit"))
     }
@@ -170,7 +170,7 @@ fn piece(key: StateKey, bytes: &[u8]) -> Entry {
 }
 
 fn apply(
-    beacon: &mut Beacon<CryptoVerifier>,
+    beacon: &mut Beacon,
     height: Height,
     rules: RulesNumber,
     bytes: &[u8],

@@ -12,11 +12,10 @@ use super::effect::Effect;
 use super::error::BeaconError;
 use super::state::{Anchor, Ended, Shard, Term};
 use super::turn::TURNS_FROM;
-use super::verifier::Verifier;
 #[cfg(test)]
 use crate::tests::Mutation;
 
-impl<V: Verifier> Beacon<V> {
+impl Beacon {
     /// Anchors a certificate: from then on it is irrevocable, even if the shard is lost. A term's last certificate hands
     /// over to the next committee.
     pub(super) fn anchor(

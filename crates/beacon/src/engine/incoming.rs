@@ -16,11 +16,10 @@ use super::effect::Effect;
 use super::error::BeaconError;
 use super::start::check_committee;
 use super::state::Successor;
-use super::verifier::Verifier;
 #[cfg(test)]
 use crate::tests::Mutation;
 
-impl<V: Verifier> Beacon<V> {
+impl Beacon {
     /// Takes the word of a committee that was drawn for a running shard.
     pub(super) fn next(
         &mut self,
@@ -58,7 +57,7 @@ impl<V: Verifier> Beacon<V> {
         let members: Vec<IdentityKey> = self.drawn_for(shard);
         check_committee(
             &self.state.parameters,
-            &self.verifier,
+            self.verifier,
             committee,
             shard,
             self.epoch_after(shard),

@@ -89,7 +89,7 @@ impl<'a> From<&'a SignedHead> for Said<'a> {
 
 impl Said<'_> {
     /// Whether the holder of a key signed it.
-    fn is_by(&self, identity: &IdentityKey, verifier: &impl Verifier) -> bool {
+    fn is_by(&self, identity: &IdentityKey, verifier: &dyn Verifier) -> bool {
         let tag = DomainTag::BlockSignature;
         verifier.identity(identity, tag, &self.digest, self.signature)
     }
@@ -154,7 +154,7 @@ impl Report {
     pub fn convict(
         &self,
         committee: &Committee,
-        verifier: &impl Verifier,
+        verifier: &dyn Verifier,
     ) -> Result<IdentityKey, BeaconError> {
         self.judge(
             committee,
@@ -167,7 +167,7 @@ impl Report {
     /// Whether this is two things that the holder of a key signed and that contradict each other: nobody need know of a committee to
     /// see that.
     #[must_use]
-    pub fn is_contradiction_of(&self, identity: &IdentityKey, verifier: &impl Verifier) -> bool {
+    pub fn is_contradiction_of(&self, identity: &IdentityKey, verifier: &dyn Verifier) -> bool {
         let (one, other) = self.said();
         let Some(other) = other else {
             return false;
@@ -181,7 +181,7 @@ impl Report {
     fn judge(
         &self,
         committee: &Committee,
-        verifier: &impl Verifier,
+        verifier: &dyn Verifier,
         #[cfg(test)] mutation: Option<Mutation>,
     ) -> Result<IdentityKey, BeaconError> {
         let (said, other) = self.said();
@@ -221,7 +221,7 @@ impl Report {
     }
 }
 
-impl<V: Verifier> Beacon<V> {
+impl Beacon {
     /// Ejects a validator that is convicted of something it did in a shard's running term or the one before. It keeps its
     /// seat until it is replaced, and counts among the faulty.
     pub(super) fn report(
@@ -234,7 +234,7 @@ impl<V: Verifier> Beacon<V> {
         let committee = self.committee_of(shard, epoch)?;
         let identity = report.judge(
             committee,
-            &self.verifier,
+            self.verifier,
             #[cfg(test)]
             self.mutation,
         )?;

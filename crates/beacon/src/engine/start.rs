@@ -17,12 +17,15 @@ use super::verifier::Verifier;
 use crate::assignment::Assignment;
 use crate::registry::Registry;
 
-impl<V: Verifier> Beacon<V> {
+impl Beacon {
     /// Starts a beacon at height 0, with the record of epoch 0.
     ///
     /// # Errors
     /// [`BeaconGenesisError`]: the first thing that is wrong.
-    pub fn new(founding: Founding, verifier: V) -> Result<Self, BeaconGenesisError> {
+    pub fn new(
+        founding: Founding,
+        verifier: &'static dyn Verifier,
+    ) -> Result<Self, BeaconGenesisError> {
         let parameters = founding.parameters;
         parameters.check()?;
         let mut validators = Validators::default();
@@ -57,7 +60,7 @@ impl<V: Verifier> Beacon<V> {
             } else {
                 check_committee(
                     &parameters,
-                    &verifier,
+                    verifier,
                     &committee,
                     shard,
                     committee.epoch(),
@@ -129,7 +132,7 @@ impl Shard {
 /// the group key is used nowhere else is the caller's to check.
 pub(super) fn check_committee(
     parameters: &Parameters,
-    verifier: &impl Verifier,
+    verifier: &dyn Verifier,
     committee: &Committee,
     shard: ShardId,
     epoch: Epoch,

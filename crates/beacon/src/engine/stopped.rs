@@ -18,11 +18,10 @@ use super::operation::Answer;
 use super::seats::DrawnSeats;
 use super::start::check_committee;
 use super::state::{Anchor, Last, Shard, Stopped, Successor, Term};
-use super::verifier::Verifier;
 #[cfg(test)]
 use crate::tests::Mutation;
 
-impl<V: Verifier> Beacon<V> {
+impl Beacon {
     /// Stops shards from which so many records have heard nothing. One that has never named a record in its headers does not hear of it
     /// either, and is left alone.
     pub(super) fn stop_silent(&mut self, effects: &mut Vec<Effect>) {
@@ -232,7 +231,7 @@ impl<V: Verifier> Beacon<V> {
         }
         check_committee(
             &self.state.parameters,
-            &self.verifier,
+            self.verifier,
             committee,
             shard,
             self.epoch_after(shard),

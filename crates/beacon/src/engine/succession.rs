@@ -15,11 +15,10 @@ use super::operation::{Seated, Succession};
 use super::seats::DrawnSeats;
 use super::start::check_committee;
 use super::state::{Anchor, Shard, Successor};
-use super::verifier::Verifier;
 #[cfg(test)]
 use crate::tests::Mutation;
 
-impl<V: Verifier> Beacon<V> {
+impl Beacon {
     /// Takes the committee that is to go on in a shard, if it was drawn and has its key.
     pub(super) fn succession(
         &mut self,
@@ -87,7 +86,7 @@ impl<V: Verifier> Beacon<V> {
         // Last, for it takes longest.
         check_committee(
             &self.state.parameters,
-            &self.verifier,
+            self.verifier,
             &committee,
             shard,
             self.epoch_after(shard),

@@ -14,7 +14,6 @@ use super::error::{BeaconError, Phase};
 use super::parameters::BEACON;
 use super::start::quorum;
 use super::state::{Drawn, Frozen, Shard, Turn};
-use super::verifier::Verifier;
 use crate::assignment::Assignment;
 use crate::error::AssignmentError;
 use crate::registry::Registry;
@@ -24,7 +23,7 @@ use crate::tests::Mutation;
 /// The first rules under which shards are told who sits next, and make themselves a key.
 pub(super) const TURNS_FROM: RulesNumber = RulesNumber(2);
 
-impl<V: Verifier> Beacon<V> {
+impl Beacon {
     /// What is due because a height began.
     pub(super) fn pass_time(&mut self, effects: &mut Vec<Effect>) {
         match &self.state.turn {

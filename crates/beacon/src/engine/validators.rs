@@ -135,7 +135,7 @@ impl Validators {
         &mut self,
         parameters: &Parameters,
         registration: &Registration,
-        verifier: &impl Verifier,
+        verifier: &dyn Verifier,
         #[cfg(test)] mutation: Option<Mutation>,
     ) -> Result<(), BeaconError> {
         let Registration {
@@ -186,7 +186,7 @@ impl Validators {
         &mut self,
         parameters: &Parameters,
         departure: &Departure,
-        verifier: &impl Verifier,
+        verifier: &dyn Verifier,
         #[cfg(test)] mutation: Option<Mutation>,
     ) -> Result<(), BeaconError> {
         let (identity, operator) = (departure.identity, departure.operator);

@@ -1,5 +1,7 @@
 //! Signatures, as the engine needs them.
 
+use core::fmt::Debug;
+
 use quorate_types::{
     DomainTag, EncryptionKey, IdentityKey, IdentitySignature, KeyProof, Signature, ThresholdKey,
 };
@@ -8,7 +10,7 @@ use quorate_types::{
 /// come to the same.
 ///
 /// [`CryptoVerifier`](crate::CryptoVerifier) is the one for real networks; simulations bring one that costs nothing.
-pub trait Verifier {
+pub trait Verifier: Debug + Sync {
     /// Whether `signature` is by `key` over the tag and the message.
     fn identity(
         &self,

@@ -121,8 +121,8 @@ pub(super) fn founding(placement: Placement) -> Founding {
     }
 }
 
-pub(super) fn start(placement: Placement) -> Beacon<Fake> {
-    Beacon::new(founding(placement), Fake).unwrap()
+pub(super) fn start(placement: Placement) -> Beacon {
+    Beacon::new(founding(placement), &Fake).unwrap()
 }
 
 pub(super) fn committee(

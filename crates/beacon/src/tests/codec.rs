@@ -27,17 +27,17 @@ proptest! {
     ) {
         let mut world = World::new(seed, None);
         let bytes = world.state_after(heights);
-        let restored = Beacon::restore(&bytes, Fake).unwrap();
+        let restored = Beacon::restore(&bytes, &Fake).unwrap();
         prop_assert_eq!(restored.to_bytes(), bytes.clone());
         for (at, value) in &changes {
             let mut bad = bytes.clone();
             *at.get_mut(&mut bad) = *value;
-            if let Ok(other) = Beacon::restore(&bad, Fake) {
+            if let Ok(other) = Beacon::restore(&bad, &Fake) {
                 prop_assert_eq!(other.to_bytes(), bad);
             }
             // Without the last shard's seats it is a state as well.
             let cut = &bytes[..at.index(bytes.len())];
-            if let Ok(other) = Beacon::restore(cut, Fake) {
+            if let Ok(other) = Beacon::restore(cut, &Fake) {
                 prop_assert_eq!(other.to_bytes(), cut);
             }
         }

@@ -17,7 +17,6 @@ use quorate_types::{
 
 use super::Mutation;
 use super::build::*;
-use super::fake::Fake;
 use crate::engine::{Beacon, Operation};
 use chance::Chance;
 use shards::AbstractShard;
@@ -74,7 +73,7 @@ enum Entry {
 type Books = BTreeMap<IdentityKey, (IdentityKey, EncryptionKey)>;
 
 pub(super) struct World {
-    beacon: Beacon<Fake>,
+    beacon: Beacon,
     placement: Placement,
     /// Under the second rules shards turn by themselves.
     rules: RulesNumber,

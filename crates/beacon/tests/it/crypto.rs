@@ -80,7 +80,7 @@ struct World {
     members: Vec<IdentityKey>,
     beacon_keys: Dealt,
     shard_keys: Dealt,
-    beacon: Beacon<CryptoVerifier>,
+    beacon: Beacon,
 }
 
 fn world() -> World {
@@ -119,7 +119,7 @@ fn world() -> World {
         rng,
         operator,
         members,
-        beacon: Beacon::new(founding, CryptoVerifier).unwrap(),
+        beacon: Beacon::new(founding, &CryptoVerifier).unwrap(),
         beacon_keys,
         shard_keys,
     }

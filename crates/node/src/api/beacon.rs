@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_beacon::{Beacon, CryptoVerifier, DrawnSeats, Phase, SHARDS_MAX};
+use quorate_beacon::{Beacon, DrawnSeats, Phase, SHARDS_MAX};
 use quorate_ledger::duties::Pieces;
 use quorate_ledger::duties::vacant::OfShard;
 use quorate_rpc::Fault;
@@ -106,7 +106,7 @@ fn require_shard(shard: u32) -> Result<ShardId, Fault> {
     }
 }
 
-fn describe(beacon: &Beacon<CryptoVerifier>) -> GetBeaconResponse {
+fn describe(beacon: &Beacon) -> GetBeaconResponse {
     let parameters = beacon.parameters();
     let phase = match beacon.phase() {
         Phase::Resting => TurnPhase::Resting,

@@ -1,6 +1,6 @@
 //! `.proof` files: a claim about the chain, put together with everything that proves it to whoever holds one key.
 
-use quorate_beacon::{Beacon, CryptoVerifier};
+use quorate_beacon::Beacon;
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_rpc::{ErrorReason, Fault, fixed_bytes};
@@ -151,9 +151,7 @@ async fn shard_key<V: LedgerView>(view: &V, shard: ShardId) -> Result<Vec<u8>, F
     let state = view.certified_state().await?;
     // All of the engine is read, off the calling thread.
     let read = tasks::blocking(move || {
-        let prove = |beacon: &Beacon<CryptoVerifier>| {
-            EpochProof::new(beacon.record(), &state.certificate, shard)
-        };
+        let prove = |beacon: &Beacon| EpochProof::new(beacon.record(), &state.certificate, shard);
         state.snapshot.beacon().map(|beacon| beacon.with(prove))
     });
     let proof = read.await.map_err(|_| Fault::shutting_down())?;

@@ -13,7 +13,7 @@ fn a_beacon_starts_from_what_everybody_can_check() {
     let refused = |change: &dyn Fn(&mut crate::engine::Founding)| {
         let mut founding = founding(Placement::Partition);
         change(&mut founding);
-        Beacon::new(founding, Fake).unwrap_err()
+        Beacon::new(founding, &Fake).unwrap_err()
     };
     let parameters =
         |change: fn(&mut Parameters)| refused(&|founding| change(&mut founding.parameters));

@@ -73,7 +73,7 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     let sections = walk.beacon.sections();
     assert!(sections.contains(&(Stop::section(SHARD), stop.to_bytes())));
     let bytes = walk.beacon.to_bytes();
-    assert_eq!(Beacon::restore(&bytes, Fake).unwrap().to_bytes(), bytes);
+    assert_eq!(Beacon::restore(&bytes, &Fake).unwrap().to_bytes(), bytes);
 
     // All are drawn anew, and make a key on the beacon's log.
     turn(&mut walk, 3);

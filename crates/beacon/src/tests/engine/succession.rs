@@ -250,7 +250,7 @@ fn a_shard_that_is_late_gets_whom_it_was_told_first() {
     }
     // Its state was restored meanwhile.
     let bytes = walk.beacon.to_bytes();
-    let mut restored = Beacon::restore(&bytes, super::super::fake::Fake).unwrap();
+    let mut restored = Beacon::restore(&bytes, &super::super::fake::Fake).unwrap();
     restored.set_rules(RulesNumber(2));
     assert_eq!(restored.to_bytes(), bytes);
     walk.beacon = restored;

@@ -7,12 +7,11 @@ use alloc::vec::Vec;
 use quorate_types::{Committee, Decode, Encode, Epoch, IdentityKey, Placement, ShardId};
 
 use super::super::build::*;
-use super::super::fake::Fake;
 use crate::engine::{Beacon, BeaconError, Effect, Operation, Phase};
 
 /// A beacon and its log's height.
 pub(super) struct Walk {
-    pub(super) beacon: Beacon<Fake>,
+    pub(super) beacon: Beacon,
 }
 
 impl Walk {

@@ -274,7 +274,7 @@ impl World {
 
     pub(super) fn restore(&mut self) -> Checked {
         let mut restored =
-            Beacon::restore(&self.beacon.to_bytes(), Fake).map_err(|_| Violation::Replica)?;
+            Beacon::restore(&self.beacon.to_bytes(), &Fake).map_err(|_| Violation::Replica)?;
         if restored.state_hash() != self.beacon.state_hash() {
             return Err(Violation::Replica);
         }

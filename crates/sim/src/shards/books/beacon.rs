@@ -1,7 +1,7 @@
 //! What the beacon must have: who is registered, how far each shard is, and its records, from what was ordered there and what the
 //! shards themselves did.
 
-use quorate_beacon::{Beacon, CryptoVerifier, Operation};
+use quorate_beacon::{Beacon, Operation};
 use quorate_types::{
     Committee, CommitteeHash, Epoch, EpochRecord, EpochRecordHash, Genesis, Header, Height,
     IdentityKey, Round, ShardId, ShardKey, SortedMap, SortedSet, TermStart,
@@ -162,7 +162,7 @@ impl BeaconBook {
         &mut self,
         header: &Header,
         taken: &[Operation],
-        beacon: &Beacon<CryptoVerifier>,
+        beacon: &Beacon,
     ) -> Checked {
         let waited = self.drawn.map_or(0, |drawn| header.height.0 - drawn.0);
         // A record that is due comes before what is ordered in its height.
@@ -270,7 +270,7 @@ impl BeaconBook {
         &mut self,
         header: &Header,
         due: Option<Vec<Term>>,
-        beacon: &Beacon<CryptoVerifier>,
+        beacon: &Beacon,
     ) -> Checked {
         let now = beacon.record();
         let broken = Err(BeaconViolation::Record {
