@@ -7,7 +7,7 @@ use nix::time::{ClockId, clock_gettime};
 use quorate_crypto::bls::DST;
 use quorate_types::Signature;
 
-/// On one thread: blst's own `verify` shares a single verification out to two.
+/// On one thread, whether or not blst is built with its own.
 pub(crate) fn plain_verify(
     key: &min_sig::PublicKey,
     message: &[u8],
