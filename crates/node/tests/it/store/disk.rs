@@ -20,6 +20,7 @@ const SEGMENT: &str = "0000000000000000.wal";
 /// More bytes of blocks than a validator lets wait for its log.
 const QUEUED_BYTES: u64 = 70 << 20;
 const CLIENTS: u8 = 24;
+const SYNCS: &str = "quorate_log_syncs_total";
 
 /// Validator 0 with its log on the disk, and the others.
 async fn start(committee: &Committee, disk: &MemoryDisk) -> Vec<Seat> {
@@ -120,14 +121,19 @@ async fn full_tables_hold_back_signatures_as_well_until_there_is_room() {
     .await;
     let refused = members[0].submit("no room").await.unwrap_err();
     assert_eq!(reason_of(&refused), Some(ErrorReason::PoolFull));
-    // What it was at when it noticed may still leave.
+    let syncs = members[0].metric(SYNCS).await;
     let from = members[1].status().await.highest_round();
     until("the others go on", || async {
         members[1].status().await.highest_round() >= from + 20
     })
     .await;
-    let last = members[1].round_of(0).await;
-    assert!(last <= from + 2, "it goes on signing: {last}, {from}");
+    // A sync that was under way when it noticed may still end, and what it made durable leave.
+    let more = members[0].metric(SYNCS).await - syncs;
+    assert!(syncs > 0.0 && more <= 1.0, "it goes on signing: {more}");
+    let durable = durable_round(&log);
+    for member in &members[1..] {
+        assert!(member.round_of(0).await <= durable, "a block left early");
+    }
     assert!(members[0].serves(1).await, "it answers");
 
     tables.set_full(false);
