@@ -15,7 +15,6 @@ mod clients;
 mod connector;
 mod dial;
 mod error;
-#[cfg(any(test, feature = "test-utils"))]
 mod free_address;
 #[cfg(any(test, feature = "test-utils"))]
 mod in_process;
@@ -34,7 +33,6 @@ pub use channel::{PEER_MESSAGE_BYTES_MAX, peer_channel, peer_channel_by, peer_cl
 pub use connector::Connector;
 pub use dial::{Names, system_names};
 pub use error::{ServeError, TlsError};
-#[cfg(any(test, feature = "test-utils"))]
 pub use free_address::free_address;
 #[cfg(any(test, feature = "test-utils"))]
 pub use in_process::Calls;

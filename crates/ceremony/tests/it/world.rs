@@ -45,7 +45,7 @@ pub(crate) fn passphrase() -> Passphrase {
 impl World {
     /// Four members with addresses of their own.
     pub(crate) fn new() -> Self {
-        let addresses: Vec<SocketAddr> = (0..4).map(|_| free_address()).collect();
+        let addresses: Vec<SocketAddr> = (0..4).map(|_| free_address().unwrap()).collect();
         let organiser = identity(99);
         Self {
             ceremony: Ceremony::new(definition(&addresses, &organiser, 0)).unwrap(),

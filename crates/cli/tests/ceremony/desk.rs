@@ -1,23 +1,21 @@
 //! A directory with members whose commands a test runs.
 
 use std::fs::File;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_node::net::free_address;
 use serde_json::Value;
 use tempfile::TempDir;
 
 /// How long anything that must happen may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(180);
 const POLL: Duration = Duration::from_millis(50);
-/// As in a devnet: below the range from which systems give ports to outgoing connections.
-const PORTS: std::ops::Range<u16> = 15_000..32_000;
 /// Key stores of tests protect nothing.
 const CHEAP: [&str; 2] = ["--scrypt-log2", "10"];
 
@@ -39,11 +37,11 @@ pub(crate) struct Ran {
 impl Desk {
     /// Makes identities and enrolments.
     pub(crate) fn enrolled(members: usize) -> Self {
-        let mut ports = free_ports(members * 2).into_iter();
+        let addresses = || (0..members).map(|_| free_address().unwrap()).collect();
         let desk = Self {
             directory: tempfile::tempdir().unwrap(),
-            peers: ports.by_ref().take(members).collect(),
-            admins: ports.collect(),
+            peers: addresses(),
+            admins: addresses(),
             children: (0..members).map(|_| None).collect(),
         };
         desk.write("passphrase", b"correct horse\n", 0o600);
@@ -295,17 +293,4 @@ impl Ran {
         }
         assert!(!self.err.contains("panicked"), "{}", self.err);
     }
-}
-
-/// Addresses that are free at this moment, no two alike, and none that another test of this process was given.
-pub(crate) fn free_ports(wanted: usize) -> Vec<SocketAddr> {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    let mut held = Vec::new();
-    while held.len() < wanted {
-        let port = PORTS.start + NEXT.fetch_add(1, Ordering::Relaxed);
-        assert!(PORTS.contains(&port), "no ports are left");
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        held.extend(TcpListener::bind(address).map(|listener| (address, listener)));
-    }
-    held.into_iter().map(|(address, _)| address).collect()
 }

@@ -5,10 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use quorate_node::net::free_address;
 use serde_json::Value;
 use tempfile::TempDir;
-
-use crate::desk::free_ports;
 
 const PAGE: &str = include_str!("../../../../docs/first-validator.md");
 const PEOPLE: [&str; 4] = ["ada", "bo", "cy", "di"];
@@ -107,7 +106,7 @@ impl Drop for Town {
 /// A port with two free ones before it and one behind, where a validator's other listeners go.
 fn address() -> u16 {
     loop {
-        let ports = free_ports(4);
+        let ports = [(); 4].map(|()| free_address().unwrap());
         if ports[3].port() - ports[0].port() == 3 {
             return ports[2].port();
         }

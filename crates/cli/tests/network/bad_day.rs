@@ -9,6 +9,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use quorate_files::config::{Config, Listen};
+use quorate_node::net::free_address;
 use quorate_node::open_files;
 use quorate_rpc::submit::v1::GetOutcomeRequest;
 use quorate_rpc::submit::v1::get_outcome_response::Status as Known;
@@ -74,8 +75,7 @@ fn twin(committee: &Committee) -> PathBuf {
     let text = std::fs::read_to_string(committee.config(TWICE)).unwrap();
     let text = text.replace(&from.display().to_string(), &to.display().to_string());
     let mut config = Config::parse(&text, &path).unwrap();
-    let held = [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let [public, admin, peer, metrics] = held.map(|held| held.local_addr().unwrap());
+    let [public, admin, peer, metrics] = [(); 4].map(|()| free_address().unwrap());
     config.listen = Listen {
         public,
         admin: admin.into(),

@@ -1,10 +1,11 @@
 //! A network's beacon, as operators and wallets meet it.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
 use quorate_files::config::Config;
+use quorate_node::net::free_address;
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, until};
@@ -52,8 +53,7 @@ impl Beacon {
 
 /// Gives a validator that does not run yet a listener for browsers.
 fn listen_http(config: &Path) -> SocketAddr {
-    let free = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = free.local_addr().unwrap();
+    let address = free_address().unwrap();
     let mut read = Config::read(config).unwrap();
     read.listen.http = Some(address);
     std::fs::write(config, read.to_toml()).unwrap();

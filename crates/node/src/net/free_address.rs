@@ -1,19 +1,52 @@
-//! Addresses for tests.
+//! Addresses for networks that run on one machine: devnets, benches and tests.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::ops::Range;
+use std::sync::atomic::{AtomicU32, Ordering};
 
-/// An address that is free, and can be had again after a restart: it lies below the range of which systems take ports for
-/// outgoing connections. No two tests get the same.
+use tokio::net::TcpSocket;
+
+/// Below the range from which systems give ports to outgoing connections, so that a validator that restarts finds its own free.
+const PORTS: Range<u16> = 15_000..32_000;
+/// How many ports lie between the places where two processes begin to look.
+const PORTS_APART: u32 = 64;
+
+/// A free address of this machine, if there is one. This process goes through all other ports before it gives one again, and other
+/// processes do not give it for about a minute.
 #[must_use]
-pub fn free_address() -> SocketAddr {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    let start = u16::try_from(std::process::id() % 97).expect("below 97") * 100;
-    loop {
-        let port = 20_000 + (start + NEXT.fetch_add(1, Ordering::Relaxed)) % 10_000;
+pub fn free_address() -> Option<SocketAddr> {
+    static TRIED: AtomicU32 = AtomicU32::new(0);
+    let first = std::process::id().wrapping_mul(PORTS_APART);
+    PORTS.into_iter().find_map(|_| {
+        let place = first.wrapping_add(TRIED.fetch_add(1, Ordering::Relaxed));
+        let port = PORTS.into_iter().nth(place as usize % PORTS.len())?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        if TcpListener::bind(address).is_ok() {
-            return address;
-        }
+        reserve(address).is_ok().then_some(address)
+    })
+}
+
+/// Keeps other calls of this, in any process, from an address; fails if it is in use or reserved.
+///
+/// For about a minute the system remembers a connection at the end that closed it first (`TIME_WAIT`). Meanwhile only a socket with
+/// `SO_REUSEADDR` may bind there: listeners have that, and a bare `TcpSocket` does not.
+fn reserve(address: SocketAddr) -> io::Result<()> {
+    TcpSocket::new_v4()?.bind(address)?;
+    let listener = TcpListener::bind(address)?;
+    let _closed_last = TcpStream::connect(address)?;
+    drop(listener.accept()?);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_address_is_kept_for_whoever_listens_there_later() {
+        let address = free_address().unwrap();
+        let again = reserve(address).unwrap_err();
+        assert_eq!(again.kind(), io::ErrorKind::AddrInUse);
+        tokio::net::TcpListener::bind(address).await.unwrap();
     }
 }

@@ -146,7 +146,7 @@ impl Committee {
             directory,
             genesis,
             seed,
-            ports: (0..SIZE).map(|_| free_address().port()).collect(),
+            ports: (0..SIZE).map(|_| free_address().unwrap().port()).collect(),
         }
     }
 

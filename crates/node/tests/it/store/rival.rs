@@ -22,7 +22,7 @@ struct Pair {
 impl Pair {
     async fn new(seed: u64) -> Self {
         let committee = Committee::new(seed);
-        let port = free_address().port();
+        let port = free_address().unwrap().port();
         let mut others = Vec::new();
         for index in 1..SIZE {
             let mut config = committee.config(index);
