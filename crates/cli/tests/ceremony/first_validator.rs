@@ -107,7 +107,7 @@ impl Drop for Town {
 fn address() -> u16 {
     loop {
         let ports = [(); 4].map(|()| free_address().unwrap());
-        if ports[3].port() - ports[0].port() == 3 {
+        if ports[3].port() == ports[0].port() + 3 {
             return ports[2].port();
         }
     }

@@ -13,7 +13,7 @@ const PORTS: Range<u16> = 15_000..32_000;
 const PORTS_APART: u32 = 64;
 
 /// A free address of this machine, if there is one. This process goes through all other ports before it gives one again, and other
-/// processes do not give it for about a minute.
+/// processes do not give it for up to a minute.
 #[must_use]
 pub fn free_address() -> Option<SocketAddr> {
     static TRIED: AtomicU32 = AtomicU32::new(0);
@@ -28,7 +28,7 @@ pub fn free_address() -> Option<SocketAddr> {
 
 /// Keeps other calls of this, in any process, from an address; fails if it is in use or reserved.
 ///
-/// For about a minute the system remembers a connection at the end that closed it first (`TIME_WAIT`). Meanwhile only a socket with
+/// The system remembers a connection at the end that closed it first (`TIME_WAIT`), Linux for a minute. Meanwhile only a socket with
 /// `SO_REUSEADDR` may bind there: listeners have that, and a bare `TcpSocket` does not.
 fn reserve(address: SocketAddr) -> io::Result<()> {
     TcpSocket::new_v4()?.bind(address)?;
