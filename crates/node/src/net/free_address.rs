@@ -18,9 +18,9 @@ const PORTS_APART: u32 = 64;
 pub fn free_address() -> Option<SocketAddr> {
     static TRIED: AtomicU32 = AtomicU32::new(0);
     let first = std::process::id().wrapping_mul(PORTS_APART);
-    PORTS.into_iter().find_map(|_| {
+    (0..PORTS.len()).find_map(|_| {
         let place = first.wrapping_add(TRIED.fetch_add(1, Ordering::Relaxed));
-        let port = PORTS.into_iter().nth(place as usize % PORTS.len())?;
+        let port = PORTS.start + u16::try_from(place as usize % PORTS.len()).ok()?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         reserve(address).is_ok().then_some(address)
     })
