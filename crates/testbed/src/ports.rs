@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use anyhow::ensure;
+use anyhow::Context;
 use quorate_files::config::Listen;
 use quorate_node::net::free_address;
 
@@ -17,12 +17,13 @@ pub(crate) fn free_ports(validators: usize, taken: &[Listen]) -> anyhow::Result<
         })
         .collect();
     let wanted = validators * 5;
-    let free = std::iter::from_fn(free_address).filter(|address| !taken.contains(address));
-    let addresses: Vec<SocketAddr> = free.take(wanted).collect();
-    ensure!(
-        addresses.len() == wanted,
-        "there are not {wanted} free ports on this machine"
-    );
+    let mut addresses = Vec::with_capacity(wanted);
+    while addresses.len() < wanted {
+        let address = free_address().context("no port of 127.0.0.1 can be used")?;
+        if !taken.contains(&address) {
+            addresses.push(address);
+        }
+    }
     Ok(addresses
         .chunks_exact(5)
         .map(|five| Listen {

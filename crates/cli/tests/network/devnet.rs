@@ -16,6 +16,26 @@ fn json(output: &std::process::Output) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
+/// The machine must let users have namespaces. In a new one the loopback interface is down.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_devnet_without_ports_says_what_the_system_says() {
+    let directory = tempfile::tempdir().unwrap();
+    let output = std::process::Command::new("unshare")
+        .args(["--map-root-user", "--net", env!("CARGO_BIN_EXE_quorate")])
+        .args(["devnet", "--init-only", "--data-dir"])
+        .arg(directory.path())
+        .output()
+        .unwrap();
+    let story = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{story}");
+    assert!(
+        story.contains("no port of 127.0.0.1 can be used"),
+        "{story}"
+    );
+    assert!(story.contains("(os error "), "{story}");
+}
+
 #[test]
 fn a_devnet_commits_certifies_and_passes_its_own_checks() {
     let directory = tempfile::tempdir().unwrap();

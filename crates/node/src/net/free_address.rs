@@ -12,18 +12,23 @@ const PORTS: Range<u16> = 15_000..32_000;
 /// How many ports lie between the places where two processes begin to look.
 const PORTS_APART: u32 = 64;
 
-/// A free address of this machine, if there is one. This process goes through all other ports before it gives one again, and other
-/// processes do not give it for up to a minute.
-#[must_use]
-pub fn free_address() -> Option<SocketAddr> {
+/// A free address of this machine. This process goes through all other ports before it gives one again, and other processes do not
+/// give it for up to a minute. If there is none, the error is what the system said of the last port.
+pub fn free_address() -> io::Result<SocketAddr> {
     static TRIED: AtomicU32 = AtomicU32::new(0);
     let first = std::process::id().wrapping_mul(PORTS_APART);
-    (0..PORTS.len()).find_map(|_| {
+    let mut refusal = io::ErrorKind::AddrInUse.into();
+    for _ in PORTS {
         let place = first.wrapping_add(TRIED.fetch_add(1, Ordering::Relaxed));
-        let port = PORTS.start + u16::try_from(place as usize % PORTS.len()).ok()?;
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        reserve(address).is_ok().then_some(address)
-    })
+        let place = u16::try_from(place as usize % PORTS.len()).map_err(io::Error::other)?;
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, PORTS.start + place));
+        // Any refusal may be about this port alone: some systems forbid ranges of them.
+        match reserve(address) {
+            Ok(()) => return Ok(address),
+            Err(error) => refusal = error,
+        }
+    }
+    Err(refusal)
 }
 
 /// Keeps other calls of this, in any process, from an address; fails if it is in use or reserved.
