@@ -9,12 +9,13 @@ use quorate_node::net::free_address;
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, until};
-use crate::pair::{ALL, Shard, lay_out};
+use crate::pair::{ALL, Shard, lay_out, write_swap};
 use crate::reseat::epoch;
 
-/// What a refusal by a validator ends with, and a proof that proves nothing.
+/// What a refusal by a validator ends with, a proof that proves nothing, and a question that an endpoint does not answer.
 const REJECTED: Option<i32> = Some(10);
 const UNVERIFIED: Option<i32> = Some(5);
+const UNANSWERED: Option<i32> = Some(4);
 
 struct Beacon {
     committee: Committee,
@@ -73,6 +74,22 @@ fn browse(address: SocketAddr, path: &str) -> (String, Vec<u8>) {
     (status.split(' ').nth(1).unwrap().to_owned(), body)
 }
 
+/// Requires that a wallet which takes the beacon for its shard is told so.
+fn require_no_shard(beacon: &Beacon, shard: &Shard) {
+    let (url, genesis) = (beacon.committee.public(0), shard.genesis_file());
+    let (account, swap) = (shard.account().to_string(), write_swap(shard, shard));
+    for (command, hint) in [
+        (["account", "show", &account], "endpoint of the right shard"),
+        (["atomic", "show", &swap], "or is a beacon"),
+    ] {
+        let output =
+            finished(&[&command[..], &["--endpoint", &url, "--genesis", &genesis]].concat());
+        let story = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), UNANSWERED, "{story}");
+        assert!(story.contains(hint), "{story}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let directory = tempfile::tempdir().unwrap();
@@ -82,6 +99,7 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let (beacon, one) = (Beacon::start(root), Shard::start(root, 1));
     beacon.committee.reach(&ALL, 1).await;
     one.committee.reach(&ALL, 1).await;
+    require_no_shard(&beacon, &one);
 
     let folder = root.join("newcomer");
     std::fs::create_dir(&folder).unwrap();

@@ -134,24 +134,22 @@ impl Drop for Relay {
     }
 }
 
-/// 30 atoms from shard 1's account to shard 2's, and 5 back: one owner signs, the other one hands it in.
-/// Shard 2 decides, and its owner may cancel. Gives the file that says so.
-pub(crate) fn swap(one: &Shard, two: &Shard) -> String {
-    let mut text = format!(
-        "decider = 2\nexpiry = 0\ncancel = [\"{}\"]\n",
-        two.owner.public()
-    );
-    for (payer, payee, atoms) in [(one, two, 30), (two, one, 5)] {
-        let (owner, account) = (payer.owner.public(), payee.account());
-        let (from, to) = (payer.genesis.shard, payee.genesis.shard);
-        text.push_str(&format!(
-            "[[pays]]\nshard = {from}\nowner = \"{owner}\"\natoms = \"{atoms}\"\n\
-             [[gets]]\nshard = {to}\naccount = \"{account}\"\natoms = \"{atoms}\"\n"
-        ));
+/// The docs' example of a swap, between the owners of two shards. Gives the file that says so.
+pub(crate) fn write_swap(one: &Shard, two: &Shard) -> String {
+    let mut text = include_str!("../../../../docs/examples/swap.toml").to_owned();
+    for (name, shard) in [("ADA", one), ("BEN", two)] {
+        text = text.replace(&format!("{name}-KEY"), &shard.owner.public().to_hex());
+        text = text.replace(&format!("{name}-ACCOUNT"), &shard.account().to_hex());
     }
     let file = one.committee.path("swap.toml");
     std::fs::write(&file, text).unwrap();
-    let file = file.display().to_string();
+    file.display().to_string()
+}
+
+/// 30 atoms from shard 1's account to shard 2's, and 5 back: one owner signs, the other one hands it in.
+/// Shard 2 decides, and its owner may cancel. Gives the file that says so.
+pub(crate) fn swap(one: &Shard, two: &Shard) -> String {
+    let file = write_swap(one, two);
     let paid = one.atomic(
         &["submit", &file, "--from-key"],
         &["--signature", &two.sign(&file)],
