@@ -221,9 +221,7 @@ impl Client {
                 "; it is not due yet, or the chain is late: try again later"
             }
             (Some(ErrorReason::PoolFull | ErrorReason::NotReady), _) => "; try again in a moment",
-            (Some(ErrorReason::NoLedger), _) => {
-                "; is this the endpoint of the right shard? `quorate status` says whose it is"
-            }
+            (Some(ErrorReason::NoLedger), _) => "; is this the endpoint of the right shard?",
             (Some(ErrorReason::CeremonyIncomplete), _) => {
                 "; `quorate ceremony explain` says what it waits for"
             }

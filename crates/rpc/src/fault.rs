@@ -350,7 +350,7 @@ impl Fault {
     /// The chain keeps no accounts.
     #[must_use]
     pub fn no_ledger() -> Self {
-        let message = "this chain keeps no accounts of payments; those of a market are proved by its settlement service (quorate account show)";
+        let message = "this chain keeps no accounts of payments: it is a beacon, executes nothing, or is a market, whose settlement service proves its accounts";
         Self::new(Code::FailedPrecondition, ErrorReason::NoLedger, message)
     }
 

@@ -347,8 +347,8 @@ async fn watch(
             && !std::mem::replace(&mut halted, true)
             && let Some(beacon) = committees.last()
         {
-            // It would draw again and again, and nobody could look at shards in peace.
             beacon.halt()?;
+            progress[0].keep("the beacon is held still from here on, or it would draw committees again and again");
         }
         second.tick().await;
         committees
