@@ -22,13 +22,11 @@ use accounts::{Conservation, prove_accounts};
 use crate::layout::{ASSET, LOAD_LANE, Network};
 use crate::process::Member;
 use crate::scrape::{Scraper, as_count};
-use crate::watch::{CERTIFICATE_LATENCY, CERTIFIED, HEIGHT, ROUND, TRANSACTIONS};
+use crate::watch::{AT_ONCE, CERTIFICATE_LATENCY, CERTIFIED, HEIGHT, ROUND, TRANSACTIONS};
 
 /// Most heights that are compared and whose certificates are verified, evenly spread: each header has the hash of the
 /// one before, so the last one speaks for all.
 const SAMPLE: u64 = 256;
-/// How many heights are asked for at once: on a busy machine each answer waits for a processor.
-const AT_ONCE: usize = 32;
 /// How often to look whether all validators are as far as the first.
 const POLL: Duration = Duration::from_millis(50);
 /// How long a chain may take to order something.

@@ -19,6 +19,8 @@ pub(crate) const CERTIFICATE_LATENCY: &str = "quorate_certificate_latency_second
 
 /// How long the end of a devnet waits for what was accepted to be committed everywhere.
 pub(crate) const DRAIN: Duration = Duration::from_secs(15);
+/// How many questions are asked at once: on a busy machine each answer waits for a processor.
+pub(crate) const AT_ONCE: usize = 32;
 /// How often to look whether everything was committed.
 const POLL: Duration = Duration::from_millis(100);
 /// How often it is told that something still goes on.

@@ -4,16 +4,19 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use bytes::Bytes;
+use futures_util::stream::{self, StreamExt, TryStreamExt};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::grouped;
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
+use quorate_rpc::ledger::v1::GetAccountResponse;
 use quorate_types::{Account, AccountId, Height};
 use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::layout::{ASSET, Network};
+use crate::watch::AT_ONCE;
 
 /// How often to look again whether transfers were executed.
 const POLL: Duration = Duration::from_millis(100);
@@ -72,8 +75,7 @@ pub(super) async fn prove_accounts(
         shared: false,
     };
     let mut accounts = Accounts::new(client, trust, height);
-    for index in 0..network.accounts.len() {
-        let account = accounts.prove(&network.account(index)).await?;
+    for account in accounts.prove_all(network).await? {
         let used: u128 = account.lanes.values().map(|next| u128::from(*next)).sum();
         if !account.held.is_empty() {
             let error = anyhow!("something is still held on account {}", account.id());
@@ -100,8 +102,7 @@ pub(crate) async fn require_executed(
         let height = client.info().await?.head_height.unwrap_or_default();
         let mut accounts = Accounts::new(client, trust, Height(height));
         let mut executed = 0;
-        for index in 0..network.accounts.len() {
-            let account = accounts.prove(&network.account(index)).await?;
+        for account in accounts.prove_all(network).await? {
             executed += account.lanes.get(&lane).copied().unwrap_or(0);
         }
         if executed > seen {
@@ -139,8 +140,27 @@ impl<'a> Accounts<'a> {
     }
 
     pub(crate) async fn prove(&mut self, id: &AccountId) -> Result<Account, Failure> {
+        let answer = self.client.account(id, Some(self.height)).await?;
+        self.verify(id, answer)
+    }
+
+    /// All that the genesis has funded, in its order.
+    pub(crate) async fn prove_all(&mut self, network: &Network) -> Result<Vec<Account>, Failure> {
+        let (client, height) = (self.client, self.height);
+        let asked = (0..network.accounts.len()).map(async |index| {
+            let id = network.account(index);
+            Ok::<_, Failure>((id, client.account(&id, Some(height)).await?))
+        });
+        let mut answered = stream::iter(asked).buffered(AT_ONCE);
+        let mut accounts = Vec::new();
+        while let Some((id, answer)) = answered.try_next().await? {
+            accounts.push(self.verify(&id, answer)?);
+        }
+        Ok(accounts)
+    }
+
+    fn verify(&mut self, id: &AccountId, answer: GetAccountResponse) -> Result<Account, Failure> {
         let client = self.client;
-        let answer = client.account(id, Some(self.height)).await?;
         let certificate = answer
             .certificate
             .ok_or_else(|| client.incomplete("certificate"))?;

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use futures_util::stream::{self, StreamExt, TryStreamExt};
 use quorate_console::atomic;
 use quorate_console::client::{Client, DEADLINE, within};
-use quorate_console::failure::{Failure, Kind};
+use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::shards::Shards;
 use quorate_console::transaction::sign;
 use quorate_crossing::{
@@ -18,10 +19,11 @@ use quorate_crypto::IdentitySecret;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_rpc::{ErrorReason, reason_of};
 use quorate_types::{Body, DomainTag, Encode, Epoch, Round, ShardId, Transaction};
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
 use super::floor::Floor;
 use crate::layout::{ASSET, FUNDS, Network};
+use crate::watch::AT_ONCE;
 
 /// Lane of the accounts that pay for atomic transactions.
 const LANE: u16 = 2;
@@ -29,8 +31,6 @@ const LANE: u16 = 2;
 const EVERY: Duration = Duration::from_millis(250);
 /// How often to ask again what became of one.
 const POLL: Duration = Duration::from_millis(100);
-/// How long one that was on its way when the load ended may take to arrive.
-const GRACE: Duration = Duration::from_secs(2);
 /// One in so many cannot be covered.
 const HOPELESS: u64 = 4;
 /// One in so many is for a trade, where there is a market.
@@ -63,6 +63,8 @@ pub(crate) struct Swaps<'a> {
     /// Next number in [`LANE`], by shard and account.
     numbers: BTreeMap<(usize, usize), u64>,
     swaps: Vec<Swap>,
+    /// The last one while it is on its way, and whom it goes to.
+    in_doubt: Option<(usize, SubmitTransactionRequest)>,
 }
 
 impl<'a> Swaps<'a> {
@@ -86,6 +88,7 @@ impl<'a> Swaps<'a> {
             expiry,
             numbers: BTreeMap::new(),
             swaps: Vec::new(),
+            in_doubt: None,
         })
     }
 
@@ -141,16 +144,28 @@ impl<'a> Swaps<'a> {
             transaction: sign(owner, transaction).to_bytes().into(),
             wait: WaitFor::Accepted.into(),
         };
-        // Counted before it is sent: if this is dropped meanwhile, the check finds out whether it arrived.
+        // Counted before it is sent: if this is dropped meanwhile, the check hands it in again.
         self.swaps.push(Swap {
             id: atomic.id(),
             shards: (one.genesis.shard, atomic.transaction.decider),
             hopeless,
         });
         *number += 1;
-        if !give(&self.clients[voter], request).await? {
+        self.in_doubt = Some((voter, request.clone()));
+        if !give(&self.clients[voter], &request, false).await? {
             self.swaps.pop();
             *number -= 1;
+        }
+        self.in_doubt = None;
+        Ok(())
+    }
+
+    /// Makes sure that the one has arrived that was on its way when the load ended.
+    async fn end_doubt(&self) -> Result<(), Failure> {
+        if let Some((voter, request)) = &self.in_doubt {
+            while !give(&self.clients[*voter], request, true).await? {
+                tokio::time::sleep(POLL).await;
+            }
         }
         Ok(())
     }
@@ -163,35 +178,19 @@ impl<'a> Swaps<'a> {
         most: Duration,
         may_expire: bool,
     ) -> Result<Outcomes, Failure> {
-        let start = Instant::now();
-        let end = start + most;
+        let end = Instant::now() + most;
+        timeout_at(end, self.end_doubt())
+            .await
+            .context("no validator takes the last atomic transaction")
+            .or_fail(Kind::NothingCommitted)??;
         let mut outcomes = Outcomes::default();
         let mut delivered: BTreeMap<ShardId, usize> = BTreeMap::new();
-        'all: for (position, swap) in self.swaps.iter().enumerate() {
-            let (voter, decider) = loop {
-                let voter = self.status(shards, swap.shards.0, swap).await?;
-                let decider = self.status(shards, swap.shards.1, swap).await?;
-                let over = (outcome(voter.as_ref()), outcome(decider.as_ref()));
-                if let (Some(voter), Some(decider)) = over {
-                    break (voter, decider);
-                }
-                let unknown = voter.is_none() && decider.is_none();
-                let is_last = position + 1 == self.swaps.len();
-                if unknown && is_last && start.elapsed() > GRACE {
-                    // The load ended while this one was on its way, and it never arrived.
-                    break 'all;
-                }
-                if Instant::now() > end {
-                    let error = anyhow!(
-                        "atomic transaction {} is still {voter:?} on shard {} and {decider:?} on shard {}",
-                        swap.id.0,
-                        swap.shards.0,
-                        swap.shards.1
-                    );
-                    return Err(Failure::new(Kind::Unbalanced, error));
-                }
-                tokio::time::sleep(POLL).await;
-            };
+        let asked = self.swaps.iter().map(async |swap| {
+            let outcomes = self.until_decided(shards, swap, end).await?;
+            Ok::<_, Failure>((swap, outcomes))
+        });
+        let mut decided = stream::iter(asked).buffered(AT_ONCE);
+        while let Some((swap, (voter, decider))) = decided.try_next().await? {
             let committed = voter == Outcome::Commit;
             let is_expected = committed != swap.hopeless || (may_expire && !committed);
             if voter != decider || !is_expected {
@@ -226,6 +225,32 @@ impl<'a> Swaps<'a> {
         Ok(outcomes)
     }
 
+    /// How a transaction has ended on the shard that votes, and on the one that decides.
+    async fn until_decided(
+        &self,
+        shards: &Shards,
+        swap: &Swap,
+        end: Instant,
+    ) -> Result<(Outcome, Outcome), Failure> {
+        loop {
+            let voter = self.status(shards, swap.shards.0, swap).await?;
+            let decider = self.status(shards, swap.shards.1, swap).await?;
+            if let Some(over) = outcome(voter.as_ref()).zip(outcome(decider.as_ref())) {
+                return Ok(over);
+            }
+            if Instant::now() > end {
+                let error = anyhow!(
+                    "atomic transaction {} is still {voter:?} on shard {} and {decider:?} on shard {}",
+                    swap.id.0,
+                    swap.shards.0,
+                    swap.shards.1
+                );
+                return Err(Failure::new(Kind::Unbalanced, error));
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    }
+
     /// What a shard proves of a transaction.
     async fn status(
         &self,
@@ -246,8 +271,11 @@ impl<'a> Swaps<'a> {
 }
 
 /// Submits until it is taken, for the validator may just be going over to the next committee. `false` if the pool is full.
-async fn give(client: &Client, request: SubmitTransactionRequest) -> Result<bool, Failure> {
-    let mut was_away = false;
+async fn give(
+    client: &Client,
+    request: &SubmitTransactionRequest,
+    mut was_sent: bool,
+) -> Result<bool, Failure> {
     loop {
         let request = within(request.clone(), DEADLINE);
         let Err(status) = client.submit().submit_transaction(request).await else {
@@ -256,8 +284,8 @@ async fn give(client: &Client, request: SubmitTransactionRequest) -> Result<bool
         match reason_of(&status) {
             Some(ErrorReason::PoolFull) => return Ok(false),
             // Its number is taken: by itself, if the answer was lost.
-            Some(ErrorReason::TransactionRejected) if was_away => return Ok(true),
-            Some(ErrorReason::ShuttingDown | ErrorReason::NotReady) | None => was_away = true,
+            Some(ErrorReason::TransactionRejected) if was_sent => return Ok(true),
+            Some(ErrorReason::ShuttingDown | ErrorReason::NotReady) | None => was_sent = true,
             Some(_) => return Err(client.refused(&status)),
         }
         tokio::time::sleep(POLL).await;
