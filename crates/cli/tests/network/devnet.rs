@@ -1,7 +1,7 @@
 //! `quorate devnet`, and the commands that talk to what it runs.
 
-use std::io::Read;
-use std::process::{Child, Stdio};
+use std::io::{BufRead, BufReader, Read};
+use std::process::{Child, Command, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -21,7 +21,7 @@ fn json(output: &std::process::Output) -> Value {
 #[test]
 fn a_devnet_without_ports_says_what_the_system_says() {
     let directory = tempfile::tempdir().unwrap();
-    let output = std::process::Command::new("unshare")
+    let output = Command::new("unshare")
         .args(["--map-root-user", "--net", env!("CARGO_BIN_EXE_quorate")])
         .args(["devnet", "--init-only", "--data-dir"])
         .arg(directory.path())
@@ -246,7 +246,7 @@ struct Endless {
 
 impl Endless {
     fn start() -> Self {
-        let directory = tempfile::tempdir().unwrap();
+        let directory = TempDir::with_prefix("it's a devnet ").unwrap();
         let process = quorate(&["devnet", "--load", "10", "--accounts", "4", "--data-dir"])
             .arg(directory.path())
             .stderr(Stdio::piped())
@@ -273,6 +273,26 @@ async fn all_gone(pids: Vec<Pid>) {
         let gone = || std::fs::read(&file).map_or(true, |line| line.is_empty());
         until("the end of a validator", String::new, async || gone()).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_devnet_says_how_other_terminals_reach_it() {
+    let mut devnet = Endless::start();
+    let pids = devnet.pids().await;
+    let mut story = BufReader::new(devnet.process.stderr.take().unwrap()).lines();
+    let mut beginning = story.by_ref().map(Result::unwrap).take(60);
+    let said =
+        beginning.find_map(|line| Some(line.strip_prefix("for other terminals:")?.to_owned()));
+    let said = said.expect("it says so before it shows heights for long");
+    let script = format!("{said}; \"$0\" certificate show");
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
+    shell.env_clear();
+    let is_verified = async || shell.output().unwrap().status.success();
+    until("a verified certificate", || said.clone(), is_verified).await;
+    devnet.process.kill().unwrap();
+    devnet.process.wait().unwrap();
+    all_gone(pids).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -69,6 +69,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         None
     };
     let mut committee = Committee::start(&network).await?;
+    tell!("for other terminals: {}", network.exports());
     let ran = attend(&args, &network, &mut committee, turns).await;
     committee.stop().await;
     let (tally, seconds, checked) = ran?;

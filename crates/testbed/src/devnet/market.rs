@@ -78,6 +78,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
     let (network, key) = Box::pin(Network::create(directory.path(), &plan)).await?;
     tell!("{}", key.text());
     let mut committee = Committee::start(&network).await?;
+    tell!("for other terminals: {}", network.exports());
     let ran = Box::pin(attend(args, &network, &mut committee, cast)).await;
     committee.stop().await;
     let ran = ran?;

@@ -96,6 +96,10 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         );
         committees.push(announcing(&starting, Committee::start(network)).await?);
     }
+    tell!("for other terminals:");
+    for network in network.all() {
+        tell!("  {:<11} {}", whose(network) + ":", network.exports());
+    }
     let attended = attend(&args, network, &shards, &mut committees, turns);
     let ran = Box::pin(attended).await;
     for committee in &mut committees {

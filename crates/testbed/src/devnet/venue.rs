@@ -132,6 +132,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
     tell!("{}", key.text());
     exchange.begin(network.genesis.chain_id(), network.genesis.shard);
     let mut committee = Committee::start(&network).await?;
+    tell!("for other terminals: {}", network.exports());
     let attended = Box::pin(attend(&network, &mut committee, exchange, seconds)).await;
     committee.stop().await;
     let attended = attended?;
