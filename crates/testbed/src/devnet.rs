@@ -6,6 +6,7 @@ mod committee;
 mod directory;
 mod epochs;
 mod floor;
+mod hints;
 mod loss;
 mod market;
 mod shards;

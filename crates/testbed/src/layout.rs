@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use quorate_console::failure::Failure;
-use quorate_console::shell;
 use quorate_crypto::IdentitySecret;
 use quorate_dkg::VerifiedTranscript;
 use quorate_files::config::{Config, Listen, Log, PacingConfig, Peer, Pruning, ShardEndpoints};
@@ -293,15 +292,6 @@ impl Network {
             .flat_map(|_| &self.validators)
             .map(ValidatorFiles::public_url)
             .collect()
-    }
-
-    /// What has the commands in a shell talk to this chain: to its first validator, which a devnet neither replaces nor loses.
-    pub(crate) fn exports(&self) -> String {
-        format!(
-            "export QUORATE_ENDPOINT={} QUORATE_GENESIS={}",
-            shell::quoted(self.validators[0].public_url()),
-            shell::quoted(self.genesis_file())
-        )
     }
 
     /// Has the chain begin under these rules. Nothing of it may have run.

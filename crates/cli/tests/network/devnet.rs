@@ -276,20 +276,27 @@ async fn all_gone(pids: Vec<Pid>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_devnet_says_how_other_terminals_reach_it() {
+async fn what_a_devnet_prints_for_other_terminals_pays() {
     let mut devnet = Endless::start();
     let pids = devnet.pids().await;
     let mut story = BufReader::new(devnet.process.stderr.take().unwrap()).lines();
-    let mut beginning = story.by_ref().map(Result::unwrap).take(60);
-    let said =
-        beginning.find_map(|line| Some(line.strip_prefix("for other terminals:")?.to_owned()));
-    let said = said.expect("it says so before it shows heights for long");
-    let script = format!("{said}; \"$0\" certificate show");
-    let mut shell = Command::new("sh");
-    shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
-    shell.env_clear();
-    let is_verified = async || shell.output().unwrap().status.success();
-    until("a verified certificate", || said.clone(), is_verified).await;
+    let beginning = story.by_ref().map(Result::unwrap).take(60);
+    let from_there = beginning.skip_while(|line| line != "for other terminals:");
+    let said: Vec<String> = from_there.skip(1).take(2).collect();
+    let [exports, payment] = <[String; 2]>::try_from(said).unwrap();
+    let typed = |line: &str| {
+        let script = format!("quorate() {{ \"$0\" --json \"$@\"; }}\n{exports}\n{line}");
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
+        shell.env_clear().output().unwrap()
+    };
+    let certifies = async || typed("quorate certificate show").status.success();
+    until("the first certificate", || exports.clone(), certifies).await;
+    let paid = json(&typed(&payment));
+    assert_eq!(
+        (&paid["status"], &paid["verified"]),
+        (&"certified".into(), &true.into())
+    );
     devnet.process.kill().unwrap();
     devnet.process.wait().unwrap();
     all_gone(pids).await;

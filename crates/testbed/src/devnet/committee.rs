@@ -15,6 +15,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
+use super::hints::{exports, payment};
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::accounts::require_executed;
@@ -69,7 +70,11 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         None
     };
     let mut committee = Committee::start(&network).await?;
-    tell!("for other terminals: {}", network.exports());
+    tell!(
+        "for other terminals:\n  {}\n  {}",
+        exports(&network),
+        payment(&network)
+    );
     let ran = attend(&args, &network, &mut committee, turns).await;
     committee.stop().await;
     let (tally, seconds, checked) = ran?;

@@ -22,12 +22,13 @@ use quorate_crypto::IdentitySecret;
 use quorate_load::{Load, Tally};
 use quorate_node::random;
 use quorate_rpc::crossing::v1::GetChannelsRequest;
-use quorate_types::{Epoch, ShardId};
+use quorate_types::{Epoch, Execution, ShardId};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
 use super::epochs::{Epochs, are_settled};
+use super::hints::{exports, payment};
 use super::loss::Loss;
 use super::market::visits::Visits;
 use super::swaps::Swaps;
@@ -96,9 +97,15 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         );
         committees.push(announcing(&starting, Committee::start(network)).await?);
     }
-    tell!("for other terminals:");
     for network in network.all() {
-        tell!("  {:<11} {}", whose(network) + ":", network.exports());
+        tell!(
+            "for other terminals, {}:\n  {}",
+            whose(network),
+            exports(network)
+        );
+        if network.genesis.execution == Execution::Ledger {
+            tell!("  {}", payment(network));
+        }
     }
     let attended = attend(&args, network, &shards, &mut committees, turns);
     let ran = Box::pin(attended).await;

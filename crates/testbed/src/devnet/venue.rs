@@ -32,6 +32,7 @@ use tokio::time::{Instant, interval, sleep};
 use super::args::DevnetArgs;
 use super::chain::Chain;
 use super::directory::Directory;
+use super::hints::exports;
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::{Compared, compare};
 use crate::layout::{Network, Plan};
@@ -132,7 +133,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
     tell!("{}", key.text());
     exchange.begin(network.genesis.chain_id(), network.genesis.shard);
     let mut committee = Committee::start(&network).await?;
-    tell!("for other terminals: {}", network.exports());
+    tell!("for other terminals:\n  {}", exports(&network));
     let attended = Box::pin(attend(&network, &mut committee, exchange, seconds)).await;
     committee.stop().await;
     let attended = attended?;

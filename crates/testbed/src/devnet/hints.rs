@@ -1,0 +1,27 @@
+//! Lines that people copy into another terminal to use a devnet.
+
+use quorate_console::shell::quoted;
+
+use crate::layout::Network;
+
+/// A lane that no load uses.
+const FREE_LANE: u16 = 99;
+
+/// Has commands talk to a chain: to its first validator, which a devnet neither replaces nor loses.
+pub(super) fn exports(network: &Network) -> String {
+    format!(
+        "export QUORATE_ENDPOINT={} QUORATE_GENESIS={}",
+        quoted(network.validators[0].public_url()),
+        quoted(network.genesis_file())
+    )
+}
+
+/// Pays from the first funded account of a chain of payments to the second.
+pub(super) fn payment(network: &Network) -> String {
+    format!(
+        "quorate tx transfer --from-key {} --passphrase-file {} --lane {FREE_LANE} --to {} --amount 1000",
+        quoted(network.directory.join("accounts/0.json")),
+        quoted(network.directory.join("passphrase")),
+        network.account(1)
+    )
+}
