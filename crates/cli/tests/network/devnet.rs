@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::committee::{Committee, ended, finished, quorate, until};
+use crate::committee::{Committee, finished, quorate, until};
 
 fn json(output: &std::process::Output) -> Value {
     let error = String::from_utf8_lossy(&output.stderr);
@@ -266,6 +266,13 @@ impl Endless {
     }
 }
 
+impl Drop for Endless {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
 async fn all_gone(pids: Vec<Pid>) {
     for pid in pids {
         // A process that is gone but not waited for has no command line.
@@ -297,8 +304,7 @@ async fn what_a_devnet_prints_for_other_terminals_pays() {
         (&paid["status"], &paid["verified"]),
         (&"certified".into(), &true.into())
     );
-    devnet.process.kill().unwrap();
-    devnet.process.wait().unwrap();
+    drop(devnet);
     all_gone(pids).await;
 }
 
@@ -308,7 +314,9 @@ async fn a_dead_validator_ends_the_devnet_with_its_own_exit_code() {
     let pids = devnet.pids().await;
     kill(pids[2], Signal::SIGKILL).unwrap();
     let mut story = devnet.process.stderr.take().unwrap();
-    assert_eq!(ended(devnet.process).await, Some(8));
+    let has_ended = async || devnet.process.try_wait().unwrap().is_some();
+    until("the end of the devnet", String::new, has_ended).await;
+    assert_eq!(devnet.process.wait().unwrap().code(), Some(8));
     let mut text = String::new();
     story.read_to_string(&mut text).unwrap();
     assert!(text.contains("validator-2 ended by itself"), "{text}");
