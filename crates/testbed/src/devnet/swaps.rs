@@ -271,6 +271,7 @@ impl<'a> Swaps<'a> {
 }
 
 /// Submits until it is taken, for the validator may just be going over to the next committee. `false` if the pool is full.
+/// One that `was_sent` may have arrived before.
 async fn give(
     client: &Client,
     request: &SubmitTransactionRequest,
