@@ -143,12 +143,14 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
         let advice = "To try again, mend the cause (docs/settlement.md lists them), give the file another `nonce`, and have everybody sign that.";
         return Err(Failure::new(Kind::Rejected, error).advise(advice.to_owned()));
     }
+    let had_committed = outcome == Some(Outcome::Commit);
     let order = Order::Atomic {
         bytes: signed.to_bytes(),
         expiry: signed.transaction.expiry,
+        had_committed,
     };
     hand_in(&order, handing, endpoint, json).await?;
-    if outcome == Some(Outcome::Commit) {
+    if had_committed {
         tell!("It had committed already, and does not happen a second time.");
         return Ok(());
     }

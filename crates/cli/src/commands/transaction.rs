@@ -55,6 +55,9 @@ pub(crate) struct Shown {
     /// What became of it on another shard.
     #[serde(skip_serializing_if = "Option::is_none")]
     arrived: Option<follow::Arrived>,
+    /// It hands in an atomic transaction that had committed before: nothing happens but the fee.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    had_committed: bool,
     verified: bool,
     trusted: String,
 }
@@ -71,6 +74,7 @@ impl Shown {
             deltas: Vec::new(),
             withdrawal: None,
             arrived: None,
+            had_committed: false,
             verified: false,
             trusted: trust.source.clone(),
         }
@@ -98,6 +102,7 @@ pub(crate) enum Order {
     Atomic {
         bytes: Vec<u8>,
         expiry: Epoch,
+        had_committed: bool,
     },
     /// The order to abort one.
     Cancel {
@@ -283,6 +288,9 @@ pub(crate) async fn carry_out(
         }
         Err(failure) => return Err(failure),
     };
+    if let Order::Atomic { had_committed, .. } = order {
+        shown.had_committed = *had_committed;
+    }
     if let Some(destination) = destination {
         let paid = format!("transaction {} is certified and paid", signed.id());
         tell!("{paid}; waiting until it arrives...");

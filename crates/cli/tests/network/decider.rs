@@ -38,12 +38,19 @@ async fn pay_and_die(one: &Shard, two: &Shard) {
 }
 
 /// Requires an exit code and words of a command that the owner on one shard gives there, with the other's signature.
-fn answers(command: &str, shard: &Shard, file: &str, other: &Shard, (code, why): (i32, &str)) {
+fn answers(
+    command: &str,
+    shard: &Shard,
+    file: &str,
+    other: &Shard,
+    (code, why): (i32, &str),
+) -> Vec<u8> {
     let signature = ["--signature", &other.sign(file)];
     let output = shard.try_atomic(&[command, file, "--from-key"], &signature);
     let story = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{story}");
     assert!(story.contains(why), "{story}");
+    output.stdout
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -106,7 +113,9 @@ async fn a_hold_ends_when_who_decides_is_back() {
     answers("cancel", &two, &swapped, &one, (10, "is committed"));
     let height = one.committee.highest(&[2]).await;
     one.committee.reach(&[0], height).await;
-    answers("submit", &one, &swapped, &two, (0, "had committed already"));
+    let again = answers("submit", &one, &swapped, &two, (0, "had committed already"));
+    let again: serde_json::Value = serde_json::from_slice(&again).unwrap();
+    assert_eq!(again["had_committed"], true, "{again}");
 
     // Once, and not again from whoever comes back.
     one.committee.run(DOWN);
