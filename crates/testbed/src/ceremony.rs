@@ -206,7 +206,7 @@ impl Members {
             }
             let last = statuses.iter().min_by_key(|status| status.rank());
             notes.progress(&format!(
-                "{:4} s  {}: {complete} of {} complete; the last one is {}",
+                "{:4} s  {}: {complete} of {} complete; the slowest member is {}",
                 start.elapsed().as_secs(),
                 self.what,
                 statuses.len(),
