@@ -11,6 +11,7 @@ mod atomic;
 mod ceremony;
 mod commands;
 mod ethereum;
+mod identity;
 mod log;
 mod margin;
 mod owner;

@@ -9,7 +9,7 @@ use quorate_rpc::ledger::v1::{GetRulesRequest, GetTermRequest};
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_sync::Term;
 use quorate_types::{
-    Committee, Decode, Encode, Genesis, Network, NextCommittee, RulesNumber, ShardId, Sitting,
+    Committee, Decode, Encode, Genesis, Network, NextCommittee, RulesNumber, Sitting,
 };
 use tokio::time::Instant;
 use tonic::Code;
@@ -114,8 +114,7 @@ pub async fn hand_over(
     beacon: Option<&str>,
 ) -> Result<Committee, Failure> {
     let network = genesis.network.as_ref();
-    let drawn = |network: &&Network| network.beacon.is_some() && genesis.shard != ShardId::BEACON;
-    match (network.filter(drawn), beacon) {
+    match (network.filter(|_| genesis.is_drawn()), beacon) {
         (Some(network), Some(beacon)) => {
             // It must have drawn these members: if not, the shard stays as it is.
             let client = Client::connect(beacon).await?;

@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use quorate_types::IdentityKey;
 use quorate_types::limits::{PAYLOAD_BYTES_MAX, TRANSACTION_BYTES_MAX};
+use quorate_types::{IdentityKey, ShardId};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use toml::{Table, Value};
 
@@ -295,6 +295,13 @@ impl Config {
             && others.all(|other| other.is_some_and(|other| other.ip().is_loopback()));
         let port = self.listen.peer.port();
         local.then(|| SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
+    }
+
+    /// The public listeners where a validator of a shard enrols while it has no share.
+    pub fn enrols_at(&self, own: ShardId) -> impl Iterator<Item = &String> {
+        let own = self.shards.iter().filter(move |it| it.shard == own.0);
+        let own = own.flat_map(|it| &it.endpoints);
+        self.enrol_at.iter().chain(own)
     }
 
     /// What the file says by now, if this was read from one.

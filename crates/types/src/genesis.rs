@@ -226,6 +226,13 @@ impl Genesis {
     /// The version of the encoding with a network, under later rules, with what not every chain has.
     pub const VERSION_WITH_OPTIONS_IN_NETWORK: u16 = 6;
 
+    /// Whether a beacon draws this chain's committees.
+    #[must_use]
+    pub fn is_drawn(&self) -> bool {
+        let network = self.network.as_ref();
+        network.is_some_and(|network| network.beacon.is_some()) && self.shard != ShardId::BEACON
+    }
+
     /// Checks everything that does not take cryptography.
     ///
     /// # Errors

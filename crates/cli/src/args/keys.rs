@@ -10,8 +10,8 @@ pub(crate) const PASSPHRASE: &str = "passphrase";
 
 #[derive(Debug, Args)]
 pub(crate) struct PassphraseArgs {
-    /// File with the passphrase, mode 0600. Without it: $QUORATE_PASSPHRASE_FILE or a systemd credential; for ceremonies also the
-    /// file `passphrase` beside the key store.
+    /// File with the passphrase, mode 0600. Without it: $QUORATE_PASSPHRASE_FILE or a systemd credential; for ceremonies and seats
+    /// also the file `passphrase` beside the key store.
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
     /// An inherited descriptor that gives the passphrase, for example of a pipe.
@@ -26,6 +26,11 @@ impl PassphraseArgs {
             Some(descriptor) => Passphrase::from_descriptor(descriptor),
             None => Passphrase::locate(self.passphrase_file.as_deref()),
         }
+    }
+
+    /// The file that the command line names.
+    pub(crate) fn file(&self) -> Option<&Path> {
+        self.passphrase_file.as_deref()
     }
 
     /// As [`Self::open`]; where nothing names one, that of the file `passphrase` beside a key store.

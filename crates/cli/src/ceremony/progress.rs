@@ -11,7 +11,7 @@ use quorate_console::tell;
 use serde::Serialize;
 
 use super::explain::Explained;
-use crate::commands::config::Written;
+use crate::commands::config::new::Written;
 
 /// Shows one status after another.
 pub(crate) struct Progress {

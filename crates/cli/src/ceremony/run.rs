@@ -24,8 +24,8 @@ use super::explain::Explained;
 use super::join::Joining;
 use super::progress::Progress;
 use super::shown::ShownDefinition;
-use crate::args::{CeremonyRunArgs, ConfigNewArgs, Until};
-use crate::commands::config::{self, Written};
+use crate::args::{CeremonyRunArgs, ConfigFileArgs, ConfigNewArgs, Until};
+use crate::commands::config::new::{self as config, Written};
 use crate::commands::run::{parent_gone, watch_parent};
 use crate::log;
 
@@ -167,8 +167,11 @@ fn write_config(args: &CeremonyRunArgs, file: &Path) -> Result<Option<Written>, 
     let written = config::write(&ConfigNewArgs {
         ceremony: args.dir.clone(),
         genesis: None,
-        out: file.to_owned(),
-        settings: Vec::new(),
+        file: ConfigFileArgs {
+            out: file.to_owned(),
+            shards: Vec::new(),
+            settings: Vec::new(),
+        },
     });
     written.map(Some)
 }

@@ -124,7 +124,8 @@ pub(crate) const fn phase_name(phase: TurnPhase) -> &'static str {
 
 async fn join(args: &ValidatorJoinArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let network = network(&args.genesis)?;
-    let passphrase = args.passphrase.open().or_fail(Kind::File)?;
+    let passphrase = args.passphrase.open_beside(&args.identity_keystore);
+    let passphrase = passphrase.or_fail(Kind::File)?;
     let operators = args.operator_passphrase_file.as_deref();
     let operators = operators.map(|file| Passphrase::locate(Some(file)));
     let operators = operators.transpose().or_fail(Kind::File)?;

@@ -1,5 +1,5 @@
 //! docs/first-validator.md, done by four people on one machine: each of its commands as it stands there, but for names,
-//! addresses and keys.
+//! addresses and keys. Then a fifth takes the place of one, by the commands of docs/networks.md.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -10,7 +10,10 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 const PAGE: &str = include_str!("../../../../docs/first-validator.md");
-const PEOPLE: [&str; 4] = ["ada", "bo", "cy", "di"];
+const NETWORKS: &str = include_str!("../../../../docs/networks.md");
+const PEOPLE: [&str; 5] = ["ada", "bo", "cy", "di", "eve"];
+/// Who comes later; those before her are the first four.
+const EVE: usize = 4;
 /// All that the four may have to type.
 const COMMANDS_MOST: usize = 16;
 /// How long anything may take on a busy machine.
@@ -18,13 +21,18 @@ const PATIENCE: Duration = Duration::from_secs(240);
 
 /// The commands under a heading.
 fn commands(heading: &str) -> Vec<String> {
-    let part = PAGE.split("\n## ").find(|part| part.starts_with(heading));
+    commands_of(PAGE, heading)
+}
+
+fn commands_of(page: &str, heading: &str) -> Vec<String> {
+    let part = page.split("\n## ").find(|part| part.starts_with(heading));
     let part = part.unwrap_or_else(|| panic!("the page has no part \"{heading}\""));
     let code = part.split("```\n").skip(1).step_by(2);
     let lines = code.flat_map(|code| {
         code.replace("\\\n", " ")
             .lines()
-            .map(str::to_owned)
+            .map(|line| line.trim().to_owned())
+            .filter(|line| !line.is_empty())
             .collect::<Vec<_>>()
     });
     lines.collect()
@@ -60,6 +68,11 @@ impl Town {
         let name = format!("--name {}", PEOPLE[person]);
         let line = command
             .replace("--name ada", &name)
+            .replace(
+                "ada.example.net:7100",
+                &format!("127.0.0.1:{}", self.ports[0] - 2),
+            )
+            .replace("eve.example.net", "ada.example.net")
             .replace("ada.example.net:7102", &format!("127.0.0.1:{port}"));
         let line = line
             .strip_prefix("quorate ")
@@ -85,6 +98,35 @@ impl Town {
             "{command}: {}",
             read(&self.home(person).join("log"))
         );
+    }
+
+    /// Waits until this person's validator is ready.
+    fn until_ready(&self, person: usize, ready: &str) {
+        let since = Instant::now();
+        while !self.start(person, ready, "log").wait().unwrap().success() {
+            let log = read(&self.home(person).join("validator.log"));
+            assert!(since.elapsed() < PATIENCE, "not ready\n{log}");
+            std::thread::sleep(Duration::from_millis(300));
+        }
+    }
+
+    /// Eve gets the genesis file, and the seat of Di.
+    fn seat_eve(&mut self) {
+        let [configure, start, name, ..] = &commands_of(NETWORKS, "Another committee")[..] else {
+            panic!("she is configured, starts, and is named");
+        };
+        let genesis = |person| self.home(person).join("genesis.json");
+        std::fs::copy(genesis(0), genesis(EVE)).unwrap();
+        self.run(EVE, configure);
+        let told = read(&self.home(EVE).join("log"));
+        let (_, eve) = told.rsplit_once("quorate epoch next --join ").unwrap();
+        let validator = self.start(EVE, start, "validator.log");
+        self.running.push(validator);
+        let name = name.replacen("IDENTITY", eve.trim(), 1);
+        let name = name.replace("IDENTITY", &self.identity(3));
+        for person in 0..3 {
+            self.run(person, &name);
+        }
     }
 
     fn identity(&self, person: usize) -> String {
@@ -120,7 +162,7 @@ fn read(path: &Path) -> String {
 #[test]
 fn four_people_start_a_chain_with_the_commands_of_the_page() {
     let mut town = Town::new();
-    let all = 0..PEOPLE.len();
+    let all = 0..EVE;
     let [enrol] = &commands("Everybody enrols")[..] else {
         panic!("one command enrols");
     };
@@ -176,17 +218,15 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
     let [ready, pay] = &commands("Ada pays")[..] else {
         panic!("she looks, and pays");
     };
-    let since = Instant::now();
-    while !town.start(0, ready, "log").wait().unwrap().success() {
-        let log = read(&town.home(0).join("validator.log"));
-        assert!(since.elapsed() < PATIENCE, "not ready\n{log}");
-        std::thread::sleep(Duration::from_millis(300));
-    }
+    town.until_ready(0, ready);
     town.run(0, &pay.replace("OTHER", &town.identity(1)));
     assert!(read(&town.home(0).join("log")).contains("2500000 atoms"));
 
-    let typed = PEOPLE.len() * [enrol, make, start].len() + [invite, ready, pay].len();
+    let typed = all.len() * [enrol, make, start].len() + [invite, ready, pay].len();
     assert!(typed <= COMMANDS_MOST);
     let said = format!("type {typed} commands in all");
     assert!(PAGE.contains(&said), "the page says how many: {said}");
+
+    town.seat_eve();
+    town.until_ready(EVE, ready);
 }

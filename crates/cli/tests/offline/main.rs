@@ -4,6 +4,7 @@
 
 mod atomic;
 mod certificate;
+mod config;
 mod files;
 mod genesis;
 mod manual;

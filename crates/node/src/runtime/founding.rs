@@ -242,8 +242,7 @@ pub(crate) async fn run(mut founder: Founder, shared: Arc<Shared>, stop: Cancell
 impl Shared {
     /// Whether a beacon would give this chain another committee, if its own were lost.
     pub(super) fn may_be_lost(&self) -> bool {
-        let network = self.genesis.network.as_ref();
-        network.is_some_and(|it| it.beacon.is_some()) && self.genesis.shard != ShardId::BEACON
+        self.genesis.is_drawn()
     }
 
     /// The beacon's word for the key of this chain's committee of an epoch. In a shard that was lost the state has it only once a record is

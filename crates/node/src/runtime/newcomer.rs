@@ -5,7 +5,7 @@ use std::path::Path;
 
 use quorate_crypto::IdentitySecret;
 use quorate_files::address::check_reachable;
-use quorate_files::config::{Config, ShardEndpoints};
+use quorate_files::config::Config;
 use quorate_files::keystore::Secrets;
 use quorate_ledger::duties::record::{Progress, Seat};
 use quorate_rpc::ledger::v1::GetTermRequest;
@@ -13,7 +13,7 @@ use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::submit::v1::SubmitTransactionRequest;
 use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 use quorate_sync::Term;
-use quorate_types::{Decode, Encode, Epoch, Genesis, Height, ShardId};
+use quorate_types::{Decode, Encode, Epoch, Genesis, Height};
 use tonic::transport::Channel;
 
 use super::error::NodeError;
@@ -54,10 +54,7 @@ impl<'a> Newcomer<'a> {
         secrets: &'a Secrets,
         is_lost: bool,
     ) -> Result<Option<Self>, NodeError> {
-        let own = |shards: &&ShardEndpoints| ShardId(shards.shard) == genesis.shard;
-        let own = config.shards.iter().find(own);
-        let own = own.into_iter().flat_map(|shards| &shards.endpoints);
-        let endpoints: Vec<String> = config.enrol_at.iter().chain(own).cloned().collect();
+        let endpoints: Vec<String> = config.enrols_at(genesis.shard).cloned().collect();
         let Some(kept) = kept(config, secrets).filter(|_| !endpoints.is_empty()) else {
             return Ok(None);
         };
@@ -142,9 +139,7 @@ impl<'a> Newcomer<'a> {
 
     /// What must happen before somebody may enrol who neither sits nor is expected.
     fn waits_for(&self) -> String {
-        let network = self.genesis.network.as_ref();
-        let drawn = network.is_some_and(|network| network.beacon.is_some());
-        if drawn && self.genesis.shard != ShardId::BEACON {
+        if self.genesis.is_drawn() {
             return "waits until the beacon draws this validator".into();
         }
         let own = self.identity.public();

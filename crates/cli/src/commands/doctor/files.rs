@@ -43,7 +43,7 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
         }
         Err(error) => found.push(Finding::fail("genesis", error.to_string())),
     }
-    let awaits_share = awaits_share(config);
+    let awaits_share = awaits_share(config, &known);
     if awaits_share {
         let says = "there is none: a newcomer enrols for one with --stand-by, a member that has lost its own with --lost-disk";
         found.push(Finding::warn("share", says));
@@ -78,7 +78,7 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
     }
     if let (Some((genesis, committee)), Some(identity)) = (&known.chain, known.identity) {
         let Some((_, me)) = known.seat() else {
-            outside(config, committee, &identity, found);
+            outside(config, committee, &identity, awaits_share, found);
             return known;
         };
         found.extend(stores.misfit(config, committee, me));
@@ -94,8 +94,12 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
 }
 
 /// Whether there is no share, and somewhere to enrol for one.
-fn awaits_share(config: &Config) -> bool {
-    config.enrol_at.is_some() && share::is_missing(config)
+fn awaits_share(config: &Config, known: &Known) -> bool {
+    let enrols = match &known.chain {
+        Some((genesis, _)) => config.enrols_at(genesis.shard).next().is_some(),
+        None => config.enrol_at.is_some(),
+    };
+    enrols && share::is_missing(config)
 }
 
 /// The key stores that can be read.
@@ -181,6 +185,7 @@ fn outside(
     config: &Config,
     committee: &Committee,
     identity: &IdentityKey,
+    awaits_share: bool,
     found: &mut Vec<Finding>,
 ) {
     let epoch = committee.epoch();
@@ -192,7 +197,7 @@ fn outside(
         .into_iter()
         .flatten()
         .any(|share| seat::is_taken(share));
-    found.push(if comes || awaits_share(config) {
+    found.push(if comes || awaits_share {
         let says = format!(
             "not in the committee of epoch {epoch} yet: if it runs with --stand-by, it takes its seat in the next one"
         );

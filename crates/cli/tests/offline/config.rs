@@ -1,0 +1,123 @@
+//! `config join`: what a newcomer gets, and what is refused.
+
+use quorate_files::config::Config;
+
+use crate::{Desk, Ran};
+
+const MEMBER: &str = "http://127.0.0.1:1";
+
+fn laid_out(more: &[&str]) -> Desk {
+    let desk = Desk::new();
+    let fixed = [
+        "devnet",
+        "--init-only",
+        "--accounts",
+        "2",
+        "--data-dir",
+        "net",
+    ];
+    let ran = desk.run(&[&fixed[..], more].concat());
+    assert_eq!(ran.code, Some(0), "{}", ran.err);
+    std::fs::create_dir(desk.path("eve")).unwrap();
+    desk
+}
+
+fn join(desk: &Desk, genesis: &str, out: &str, more: &[&str]) -> Ran {
+    let fixed = ["config", "join", "--json", "--scrypt-log2", "8"];
+    let own = [
+        "--address",
+        "127.0.0.1:7142",
+        "--genesis",
+        genesis,
+        "--out",
+        out,
+    ];
+    desk.run(&[&fixed[..], &own, more].concat())
+}
+
+#[test]
+fn a_newcomer_gets_an_identity_and_a_configuration() {
+    let desk = laid_out(&[]);
+    let (genesis, out) = ("net/genesis.json", "eve/validator.toml");
+    let enrol = ["--enrol-at", MEMBER];
+    let with = |more: &[&str]| join(&desk, genesis, out, &[&enrol[..], more].concat());
+    join(&desk, genesis, out, &[]).fails(2, &["--enrol-at"]);
+    join(&desk, genesis, out, &["--enrol-at", "ada:7100"]).fails(2, &["http://HOST:PORT"]);
+    join(&desk, "none.json", out, &enrol).fails(3, &["from any member", "none.json"]);
+    join(&desk, genesis, "no/validator.toml", &enrol).fails(3, &["mkdir -p no"]);
+    with(&["--shard", &format!("1={MEMBER}")]).fails(2, &["stands alone"]);
+    with(&["--set", "log.format=xml"]).fails(3, &["xml"]);
+    let left = std::fs::read_dir(desk.path("eve")).unwrap();
+    assert_eq!(left.count(), 0, "what is refused makes nothing");
+
+    let written = with(&[]).json();
+    assert_eq!(written["made_identity"], "eve/identity.json");
+    assert_eq!(written["drawn"], false);
+    with(&[]).fails(3, &["exists already"]);
+    let config = Config::read(&desk.path(out)).unwrap();
+    assert_eq!(config.passphrase_file, Some(desk.path("eve/passphrase")));
+    assert_eq!(config.enrol_at.as_deref(), Some(MEMBER));
+    assert_eq!(config.listen.public.to_string(), "127.0.0.1:7140");
+    let [own] = &config.peers[..] else {
+        panic!("it lists itself alone");
+    };
+    assert_eq!(written["identity"], own.identity.to_hex());
+
+    // An identity that is there stays, and is opened as the command line says.
+    let bo = desk.identity("bo");
+    let again = |more: &[&str]| {
+        join(
+            &desk,
+            genesis,
+            "bo/validator.toml",
+            &[&enrol[..], more].concat(),
+        )
+    };
+    again(&[]).fails(3, &["passphrase"]);
+    let written = again(&["--passphrase-file", "passphrase"]).json();
+    assert_eq!(written["identity"], bo);
+    assert!(written["made_identity"].is_null(), "{written}");
+    let config = Config::read(&desk.path("bo/validator.toml")).unwrap();
+    let passphrase = desk.path("passphrase").canonicalize().ok();
+    assert_eq!(config.passphrase_file, passphrase);
+}
+
+#[test]
+fn a_newcomer_to_a_network_names_its_shard_and_the_beacon() {
+    let desk = laid_out(&["--shards", "2"]);
+    let at = |shards: &[u32]| {
+        let given = shards
+            .iter()
+            .map(|shard| format!("--shard={shard}={MEMBER}"));
+        let given: Vec<String> = given.collect();
+        let given: Vec<&str> = given.iter().map(String::as_str).collect();
+        join(
+            &desk,
+            "net/shard-2/genesis.json",
+            "eve/validator.toml",
+            &given,
+        )
+    };
+    at(&[0, 1]).fails(2, &["--shard 2=URL"]);
+    at(&[1, 2]).fails(2, &["--shard 0=URL"]);
+    at(&[0, 2, 3]).fails(2, &["--shard 3", "no such shard"]);
+    assert_eq!(at(&[2, 0, 1, 2]).json()["drawn"], true);
+    let config = Config::read(&desk.path("eve/validator.toml")).unwrap();
+    let entries = config
+        .shards
+        .iter()
+        .map(|it| (it.shard, it.endpoints.len()));
+    assert_eq!(entries.collect::<Vec<_>>(), [(0, 1), (1, 1), (2, 2)]);
+
+    // It has no share and no seat, and neither is a fault.
+    let doctor = desk.run(&["doctor", "--config", "eve/validator.toml"]);
+    for about in ["share", "committee"] {
+        let is_about = |line: &&str| line.split_whitespace().nth(1) == Some(about);
+        let line = doctor.out.lines().find(is_about);
+        assert!(
+            line.is_some_and(|line| line.starts_with("warn")),
+            "{}",
+            doctor.out
+        );
+    }
+}
