@@ -135,6 +135,7 @@ async fn status(client: &mut Option<Client>, admin: &str) -> Result<GetStatusRes
     let answer = client.admin().get_status(request).await;
     let answer = answer.map_err(|status| match reason_of(&status) {
         Some(ErrorReason::StandingBy) => Absence::StandsBy(status.message().to_owned()),
+        Some(ErrorReason::Joining) => Absence::Joins(status.message().to_owned()),
         _ => Absence::Silent(status.message().to_owned()),
     })?;
     Ok(answer.into_inner())

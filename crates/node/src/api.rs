@@ -25,7 +25,7 @@ mod randomness;
 mod serve;
 mod settlement;
 mod source;
-mod standing_by;
+mod starting;
 mod stream;
 mod submit;
 mod sync;
@@ -52,5 +52,5 @@ pub use submit::{BATCH_TRANSACTIONS_MAX, SubmitApi};
 pub use sync::{RANDOM_ROUNDS_MAX, SyncApi, SyncSource, WITHDRAWALS_MAX};
 
 pub(crate) use drain::until_drained;
-pub(crate) use serve::serve_standing_by;
-pub(crate) use standing_by::StandingByApi;
+pub(crate) use serve::serve_starting;
+pub(crate) use starting::StartingApi;

@@ -258,6 +258,24 @@ impl Metrics {
         *told = version;
     }
 
+    /// Those that mean something while the validator joins by state sync.
+    #[inline]
+    pub(crate) fn registry_while_joining(&self) -> Registry {
+        let mut registry = Registry::with_prefix("quorate");
+        self.register_joining(&mut registry);
+        registry
+    }
+
+    #[inline]
+    fn register_joining(&self, registry: &mut Registry) {
+        let help = "Whether the validator takes part, is in step, and heights are certified";
+        registry.register("ready", help, self.ready.clone());
+        let help = "Height at which state sync joined, 0 if it did not";
+        registry.register("sync_height", help, self.sync_height.clone());
+        let help = "Bytes of point, commits and state that joining took from peers";
+        registry.register("sync_bytes", help, self.sync_bytes.clone());
+    }
+
     /// Registers all metrics under the prefix `quorate`.
     #[must_use]
     #[inline]
@@ -363,12 +381,7 @@ impl Metrics {
             "Misbehaviour found since the start",
             self.evidence.clone(),
         );
-        let help = "Whether the validator takes part, is in step, and heights are certified";
-        registry.register("ready", help, self.ready.clone());
-        let help = "Height at which state sync joined, 0 if it did not";
-        registry.register("sync_height", help, self.sync_height.clone());
-        let help = "Bytes of point, commits and state that joining took from peers";
-        registry.register("sync_bytes", help, self.sync_bytes.clone());
+        self.register_joining(&mut registry);
         let help = "Deliveries of another shard's messages that this validator brought; for shard 0, certificates to the beacon";
         registry.register("carried", help, self.carried.clone());
         let help = "Questions to another shard, or the beacon, of which nothing came";

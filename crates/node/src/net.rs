@@ -38,6 +38,7 @@ pub use free_address::free_address;
 pub use in_process::Calls;
 pub use incoming::{CONNECTIONS_PER_PEER_MAX, PeerIdentity, serve_members, serve_peers};
 pub use listener::ClientListener;
+pub(crate) use listener::lend_port;
 pub use tls::PeerTls;
 pub use verifier::WrongServer;
 pub use visit::{AddressFault, identity_at};

@@ -315,6 +315,7 @@ impl Node {
         // Whoever has run with this share, and not from this store, may have said what it does not know. So has a rival.
         let lost = how.lost_disk || had_rival || (ran && begun != Begun::Before);
         if how.join || begun == Begun::Missing {
+            let shown = sync::Shown::new(genesis.chain_id(), identity);
             let join = sync::Join {
                 me,
                 genesis: &genesis,
@@ -328,8 +329,10 @@ impl Node {
                 data_dir: &config.data_dir,
                 epoch: committee.epoch(),
                 metrics: &metrics,
+                shown: &shown,
             };
-            join.run(&mut opened.wal, restored.replay_from).await?;
+            let joining = Box::pin(join.run(&mut opened.wal, restored.replay_from));
+            shown.during(&listeners, &metrics, joining).await?;
             restored = Archive::restore(&opened.tables)?;
         }
         // From here on something may leave.

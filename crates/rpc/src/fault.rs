@@ -248,6 +248,14 @@ impl Fault {
             .with("identity", identity)
     }
 
+    /// The validator fetches the state from its peers. `story` tells people how far it is.
+    #[must_use]
+    pub fn joining(chain: &ChainId, identity: &IdentityKey, story: &str) -> Self {
+        Self::new(Code::Unavailable, ErrorReason::Joining, story.to_owned())
+            .with("chain_id", chain)
+            .with("identity", identity)
+    }
+
     /// The node goes down.
     #[must_use]
     pub fn shutting_down() -> Self {

@@ -5,7 +5,7 @@ use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::{self, grouped};
 use quorate_rpc::admin::v1::{ConnectionState, GetStatusRequest, GetStatusResponse};
-use quorate_rpc::common::v1::ServiceInfo;
+use quorate_rpc::common::v1::{Execution, ServiceInfo};
 use quorate_rpc::{ErrorReason, reason_of};
 use serde::Serialize;
 
@@ -22,6 +22,8 @@ struct ShownInfo {
     group_public_key: String,
     build_version: String,
     executes: bool,
+    /// As `genesis show` names it; absent if the validator does not say.
+    execution: Option<&'static str>,
     /// Absent if the validator does not say.
     ready: Option<bool>,
 }
@@ -69,15 +71,15 @@ pub(crate) async fn run(args: StatusArgs, endpoint: &str, json: bool) -> Result<
         .admin()
         .get_status(within(GetStatusRequest {}, DEADLINE))
         .await;
-    let status = answer.map_err(|status| match reason_of(&status) {
-        Some(ErrorReason::StandingBy) if args.ready => {
-            let error = anyhow!(
-                "the validator is not ready: it stands by: {}",
-                status.message()
-            );
-            Failure::new(Kind::NotReady, error)
-        }
-        _ => client.refused(&status),
+    let status = answer.map_err(|status| {
+        let does = match reason_of(&status) {
+            Some(ErrorReason::StandingBy) if args.ready => "stands by",
+            Some(ErrorReason::Joining) if args.ready => "joins by state sync",
+            _ => return client.refused(&status),
+        };
+        let story = status.message();
+        let error = anyhow!("the validator is not ready: it {does}: {story}");
+        Failure::new(Kind::NotReady, error)
     });
     let status = status?.into_inner();
     let info = status
@@ -116,6 +118,13 @@ impl ShownInfo {
             group_public_key: hex::encode(&info.group_public_key),
             build_version: info.build_version.clone(),
             executes: info.executes.unwrap_or_default(),
+            execution: match info.execution() {
+                Execution::Unspecified => None,
+                Execution::Ledger => Some("ledger"),
+                Execution::Opaque => Some("opaque"),
+                Execution::Market => Some("market"),
+                Execution::Beacon => Some("beacon"),
+            },
             ready: info.ready,
         }
     }
@@ -160,6 +169,13 @@ impl ShownStatus {
 }
 
 fn info_text(info: &ShownInfo) -> String {
+    let executes = match info.execution {
+        Some("ledger") => "payments",
+        Some("market") => "operations of a market",
+        Some("beacon") => "operations of a network's beacon",
+        _ if info.executes => "transactions",
+        _ => "nothing: opaque payloads",
+    };
     output::list([
         ("chain", format!("{} ({})", info.chain_id, info.chain_name)),
         ("shard, epoch", format!("{}, {}", info.shard, info.epoch)),
@@ -168,15 +184,7 @@ fn info_text(info: &ShownInfo) -> String {
             "available",
             format!("from height {}", grouped(info.lowest_available_height)),
         ),
-        (
-            "executes",
-            if info.executes {
-                "transactions"
-            } else {
-                "nothing: opaque payloads"
-            }
-            .into(),
-        ),
+        ("executes", executes.into()),
         ("group key", info.group_public_key.clone()),
         ("program", info.build_version.clone()),
     ])

@@ -43,6 +43,7 @@ pub(super) struct Member {
 pub(super) enum Absence {
     Silent(String),
     StandsBy(String),
+    Joins(String),
 }
 
 /// Something that people should know.
@@ -133,6 +134,7 @@ impl Member {
         match self.absence.take() {
             Some(Absence::Silent(_)) => news.push(("answers again".into(), true)),
             Some(Absence::StandsBy(_)) => news.push(("has a seat".into(), true)),
+            Some(Absence::Joins(_)) => news.push(("has joined".into(), true)),
             None => {}
         }
         let before = self.status.take().unwrap_or_default();
@@ -173,10 +175,12 @@ impl Member {
         self.transactions = 0.0;
         self.note_heights(0.0);
         let news = match (&self.absence, &absence) {
-            (Some(Absence::Silent(_)), Absence::Silent(_)) => None,
+            (Some(Absence::Silent(_)), Absence::Silent(_))
+            | (Some(Absence::Joins(_)), Absence::Joins(_)) => None,
             (Some(before), _) if *before == absence => None,
             (_, Absence::Silent(cause)) => Some(format!("does not answer: {}", short_cause(cause))),
             (_, Absence::StandsBy(story)) => Some(format!("stands by: {story}")),
+            (_, Absence::Joins(_)) => Some("joins by state sync".into()),
         };
         self.absence = Some(absence);
         news.into_iter().map(|news| (news, false)).collect()

@@ -6,6 +6,7 @@ use std::time::Instant;
 use crossterm::style::{Color, Stylize};
 use quorate_console::output::grouped;
 use quorate_rpc::admin::v1::GetStatusResponse;
+use quorate_rpc::common::v1::Execution;
 
 use super::line::Line;
 use super::seen::{Absence, Member, Network, Warning, is_up};
@@ -59,12 +60,16 @@ fn summary(network: &Network) -> Line {
         .count();
     let all = network.members.len();
     let chain = hex::encode(info.chain_id.get(..6).unwrap_or_default());
-    let (shard, epoch) = (info.shard(), info.epoch());
+    let shard = match info.execution() {
+        Execution::Beacon => "beacon".to_owned(),
+        _ => format!("shard {}", info.shard()),
+    };
+    let epoch = info.epoch();
     let color = if ready == all { GOOD } else { BAD };
     let paused = if network.paused { "  paused" } else { "" };
     Line::from_iter([
         Line::styled(format!(" {} ", info.chain_name).bold()),
-        Line::plain(format!("{chain}  shard {shard}  epoch {epoch}  ")),
+        Line::plain(format!("{chain}  {shard}  epoch {epoch}  ")),
         Line::colored(format!("{ready} of {all} ready"), color),
         Line::plain(format!("  height {}", grouped(network.certified()))),
         Line::styled(paused.to_owned().reverse()),
@@ -121,6 +126,7 @@ fn row(member: &Member, newest: u64, most: f64) -> Vec<Line> {
     let state = match (&member.absence, &member.status) {
         (Some(Absence::Silent(_)), _) => Line::colored("does not answer", BAD),
         (Some(Absence::StandsBy(_)), _) => Line::colored("stands by", DIM),
+        (Some(Absence::Joins(story)), _) => Line::colored(format!("joins: {story}"), BAD),
         (None, None) => Line::colored("is being asked", DIM),
         (None, Some(status)) if status.waits_for.is_empty() => Line::colored("ready", GOOD),
         (None, Some(status)) => Line::colored(format!("waits for {}", status.waits_for), BAD),

@@ -100,6 +100,9 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     beacon.committee.reach(&ALL, 1).await;
     one.committee.reach(&ALL, 1).await;
     require_no_shard(&beacon, &one);
+    let status = finished(&["status", "--endpoint", &beacon.committee.public(0)]);
+    let status = String::from_utf8(status.stdout).unwrap();
+    assert!(status.contains("a network's beacon"), "{status}");
 
     let folder = root.join("newcomer");
     std::fs::create_dir(&folder).unwrap();

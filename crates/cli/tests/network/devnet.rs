@@ -225,6 +225,7 @@ async fn the_operators_commands_answer_with_proof() {
     );
     let info = json(&finished(&["--endpoint", &endpoint, "--json", "status"]));
     assert_eq!(info["chain_id"], status["info"]["chain_id"]);
+    assert_eq!(info["execution"], "ledger");
 
     // A certificate of this chain is nothing under another chain's genesis.
     let stranger = Committee::lay_out();

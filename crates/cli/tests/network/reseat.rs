@@ -62,8 +62,7 @@ fn doctor(committee: &Committee) -> (String, Vec<String>) {
 
 /// The last validator stands by though the committee has it: it tells its operator so in every way, and ends when asked.
 async fn stop_one_that_stands_by(committee: &mut Committee, story: &str) {
-    let listen = committee.listen(3);
-    let admin = format!("http://{}", listen.admin);
+    let admin = format!("http://{}", committee.listen(3).admin);
     let status = finished(&["status", "--admin", &admin]);
     let said = String::from_utf8(status.stderr).unwrap();
     assert_eq!(status.status.code(), Some(4), "{said}");
@@ -78,14 +77,50 @@ async fn stop_one_that_stands_by(committee: &mut Committee, story: &str) {
     assert!(said.contains("the validator stands by: "), "{said}");
     assert_eq!(faults, ["data"], "{said}");
 
+    require_metrics(
+        committee,
+        &["quorate_standing_by 1", "quorate_seat_empty 1"],
+    );
+    shut_down(committee).await;
+}
+
+/// The last validator joins by state sync while nobody else runs: it tells its operator so in every way, and ends when asked.
+async fn stop_one_that_joins(committee: &mut Committee) {
+    let story = "no peer offers a point above height 0";
+    until_said(committee, story).await;
+    let admin = format!("http://{}", committee.listen(3).admin);
+    for (more, code, does) in [(&[][..], 4, "JOINING"), (&["--ready"], 20, "state sync")] {
+        let status = finished(&[&["status", "--admin", &admin][..], more].concat());
+        let said = String::from_utf8(status.stderr).unwrap();
+        assert_eq!(status.status.code(), Some(code), "{said}");
+        assert!(said.contains(does) && said.contains(story), "{said}");
+    }
+    let (said, _) = doctor(committee);
+    assert!(
+        said.contains("the validator joins by state sync: "),
+        "{said}"
+    );
+    require_metrics(
+        committee,
+        &["quorate_ready 0", "quorate_sync_bytes_total 0"],
+    );
+    shut_down(committee).await;
+}
+
+/// Requires lines among the last validator's metrics.
+fn require_metrics(committee: &Committee, lines: &[&str]) {
     let mut page = String::new();
-    let mut metrics = TcpStream::connect(listen.metrics).unwrap();
+    let mut metrics = TcpStream::connect(committee.listen(3).metrics).unwrap();
     metrics.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
     metrics.read_to_string(&mut page).unwrap();
-    for line in ["quorate_standing_by 1", "quorate_seat_empty 1"] {
-        assert!(page.lines().any(|found| found == line), "{page}");
+    for line in lines {
+        assert!(page.lines().any(|found| found == *line), "{page}");
     }
+}
 
+/// Its operator asks the last validator to end.
+async fn shut_down(committee: &mut Committee) {
+    let admin = format!("http://{}", committee.listen(3).admin);
     let mut admin = AdminServiceClient::new(connect(admin).await.unwrap());
     admin.shutdown(ShutdownRequest {}).await.unwrap();
     assert_eq!(ended(committee.take(3)).await, Some(0));
@@ -177,8 +212,12 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     for part in ["log", "tables.redb", "store-id"] {
         std::fs::rename(config.data_dir.join(part), committee.path(part)).unwrap();
     }
-    committee.run_with(3, &["--lost-disk"]);
     let height = committee.highest(&[0]).await;
+    (0..3).for_each(|index| committee.kill(index));
+    committee.run_with(3, &["--lost-disk"]);
+    stop_one_that_joins(&mut committee).await;
+    (0..3).for_each(|index| committee.run(index));
+    committee.run_with(3, &["--lost-disk"]);
     committee.reach(&ALL, height + 10).await;
 
     lose_disk(&mut committee);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_rpc::common::v1::ServiceInfo;
+use quorate_rpc::common::v1::{self as common, ServiceInfo};
 use quorate_rpc::ledger::v1::ledger_service_server::{LedgerService, LedgerServiceServer};
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::ledger::v1::{
@@ -316,6 +316,12 @@ impl<V: LedgerView> LedgerService for LedgerApi<V> {
 pub(super) fn service_info(view: &impl LedgerView) -> ServiceInfo {
     let facts = view.facts();
     let head = *view.head().borrow();
+    let execution = match facts.execution {
+        Execution::Ledger => common::Execution::Ledger,
+        Execution::Opaque => common::Execution::Opaque,
+        Execution::Market => common::Execution::Market,
+        Execution::Beacon => common::Execution::Beacon,
+    };
     ServiceInfo {
         chain_id: Bytes::copy_from_slice(facts.chain.as_ref()),
         shard: Some(facts.shard.0),
@@ -330,5 +336,6 @@ pub(super) fn service_info(view: &impl LedgerView) -> ServiceInfo {
         chain_name: facts.chain_name.clone(),
         lowest_receipts_height: Some(head.lowest_receipts.0),
         ready: view.ready(),
+        execution: execution.into(),
     }
 }

@@ -27,7 +27,7 @@ use super::ledger::LedgerApi;
 use super::metered::metered;
 use super::settlement::SettlementApi;
 use super::source::{LedgerView, Operator, Submitter};
-use super::standing_by::StandingByApi;
+use super::starting::StartingApi;
 use super::submit::SubmitApi;
 use crate::net::{
     ClientListener, Clients, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, ServeError, attended,
@@ -164,10 +164,10 @@ pub async fn serve_admin<V: LedgerView, O: Operator>(
     serve_grpc(operators(listener), services, &drain, shutdown).await
 }
 
-/// Serves operators of a validator that stands by until `shutdown` resolves and the running calls are over.
-pub(crate) async fn serve_standing_by(
+/// Serves operators of a validator that takes no part yet, until `shutdown` resolves and the running calls are over.
+pub(crate) async fn serve_starting(
     listener: ClientListener,
-    api: StandingByApi,
+    api: StartingApi,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), ServeError> {
     let names = [admin::v1::admin_service_server::SERVICE_NAME];

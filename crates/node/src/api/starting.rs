@@ -1,4 +1,4 @@
-//! `quorate.admin.v1` of a validator that stands by: it says what it waits for, and can be stopped.
+//! `quorate.admin.v1` of a validator that stands by, or joins by state sync: it says what it waits for, and can be stopped.
 
 use std::sync::Arc;
 
@@ -14,27 +14,29 @@ use tonic::{Request, Response, Status};
 
 use super::ledger::QUERY_MESSAGE_BYTES_MAX;
 
-/// The operator's service of somebody who has no store open.
-pub(crate) struct StandingByApi {
+/// The operator's service of somebody who takes no part yet.
+pub(crate) struct StartingApi {
     pub(crate) chain: ChainId,
     pub(crate) identity: IdentityKey,
+    /// Why there is no status.
+    pub(crate) fault: fn(&ChainId, &IdentityKey, &str) -> Fault,
     /// How it stands, for people.
     pub(crate) story: watch::Receiver<String>,
     pub(crate) stop_requested: Arc<Notify>,
 }
 
-impl StandingByApi {
+impl StartingApi {
     pub(super) fn into_server(self) -> AdminServiceServer<Self> {
         AdminServiceServer::new(self).max_decoding_message_size(QUERY_MESSAGE_BYTES_MAX)
     }
 
     fn refusal(&self) -> Status {
-        Fault::standing_by(&self.chain, &self.identity, &self.story.borrow()).into()
+        (self.fault)(&self.chain, &self.identity, &self.story.borrow()).into()
     }
 }
 
 #[tonic::async_trait]
-impl AdminService for StandingByApi {
+impl AdminService for StartingApi {
     async fn get_status(
         &self,
         _request: Request<GetStatusRequest>,

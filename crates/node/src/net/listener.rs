@@ -22,6 +22,8 @@ pub enum ClientListener {
     Tcp(TcpListener),
     /// On a socket with this path.
     Unix(UnixListener, PathBuf),
+    /// On the socket of another listener, which goes on after this one.
+    Lent(UnixListener, PathBuf),
 }
 
 impl ClientListener {
@@ -39,21 +41,40 @@ impl ClientListener {
         }
     }
 
+    /// Another listener in the same place. When it ends, this one goes on, and nobody is refused in between.
+    pub(crate) fn lend(&self) -> io::Result<Self> {
+        match self {
+            Self::Tcp(listener) => lend_port(listener).map(Self::Tcp),
+            Self::Unix(listener, path) | Self::Lent(listener, path) => {
+                let same = listener.as_fd().try_clone_to_owned()?;
+                Ok(Self::Lent(
+                    UnixListener::from_std(same.into())?,
+                    path.clone(),
+                ))
+            }
+        }
+    }
+
     /// Where it listens.
     pub fn address(&self) -> io::Result<ListenAddress> {
         match self {
             Self::Tcp(listener) => listener.local_addr().map(ListenAddress::Tcp),
-            Self::Unix(_, path) => Ok(ListenAddress::Unix(path.clone())),
+            Self::Unix(_, path) | Self::Lent(_, path) => Ok(ListenAddress::Unix(path.clone())),
         }
     }
 
     /// The file to remove before this is closed: as long as it listens, no other process takes the path.
     pub(super) fn file(&self) -> Option<PathBuf> {
         match self {
-            Self::Tcp(_) => None,
+            Self::Tcp(_) | Self::Lent(..) => None,
             Self::Unix(_, path) => Some(path.clone()),
         }
     }
+}
+
+/// As [`ClientListener::lend`], of a port.
+pub(crate) fn lend_port(listener: &TcpListener) -> io::Result<TcpListener> {
+    TcpListener::from_std(listener.as_fd().try_clone_to_owned()?.into())
 }
 
 /// Listens on a socket that its owner alone may use. One that a dead process has left is taken over, and one in use is not.
@@ -94,7 +115,7 @@ impl AsFd for ClientListener {
     fn as_fd(&self) -> BorrowedFd<'_> {
         match self {
             Self::Tcp(listener) => listener.as_fd(),
-            Self::Unix(listener, _) => listener.as_fd(),
+            Self::Unix(listener, _) | Self::Lent(listener, _) => listener.as_fd(),
         }
     }
 }
@@ -108,7 +129,7 @@ impl Accept for ClientListener {
                 let (stream, _) = Accept::accept(listener).await?;
                 Ok(Either::Left(stream))
             }
-            Self::Unix(listener, _) => {
+            Self::Unix(listener, _) | Self::Lent(listener, _) => {
                 let (stream, _) = listener.accept().await?;
                 Ok(Either::Right(stream))
             }
@@ -119,6 +140,21 @@ impl Accept for ClientListener {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_socket_that_was_lent_goes_on() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("admin.sock");
+        let own = ClientListener::bind(&ListenAddress::Unix(path.clone())).await;
+        let own = own.unwrap();
+        let lent = own.lend().unwrap();
+        let _first = UnixStream::connect(&path).await.unwrap();
+        lent.accept().await.unwrap();
+        assert_eq!(lent.file(), None, "the file is not its to remove");
+        let _second = UnixStream::connect(&path).await.unwrap();
+        drop(lent);
+        own.accept().await.unwrap();
+    }
 
     #[tokio::test]
     async fn a_socket_of_a_dead_process_is_taken_over_and_one_in_use_is_not() {

@@ -1,5 +1,6 @@
 //! Listeners and connections.
 
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -27,12 +28,13 @@ use super::peers::Peer;
 use super::shared::Shared;
 use super::{threads, watch};
 use crate::api::{
-    ApiOptions, ConsensusApi, Drain, Health, SyncApi, serve_admin, serve_http, serve_public,
-    until_drained,
+    ApiOptions, ConsensusApi, Drain, Health, StartingApi, SyncApi, serve_admin, serve_http,
+    serve_public, serve_starting, until_drained,
 };
 use crate::metrics::text;
 use crate::net::{
-    ClientListener, Clients, PeerTls, ServeError, peer_channel, serve_connections, serve_peers,
+    ClientListener, Clients, PeerTls, ServeError, lend_port, peer_channel, serve_connections,
+    serve_peers,
 };
 use crate::tasks;
 
@@ -92,9 +94,12 @@ impl Listeners {
             http,
         })
     }
-}
 
-impl Listeners {
+    /// The operator's and that of metrics, for whoever answers there before the node does.
+    pub(crate) fn lend(&self) -> io::Result<(ClientListener, TcpListener)> {
+        Ok((self.admin.lend()?, lend_port(&self.metrics)?))
+    }
+
     /// Serves on all of them until the node stops.
     pub(crate) async fn serve(
         self,
@@ -190,6 +195,21 @@ async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpListener, No
             address: ListenAddress::Tcp(address),
             error,
         })
+}
+
+/// Serves the operator of a validator that takes no part yet, until `stop`.
+#[inline]
+pub(crate) fn serve_while_starting(
+    listener: ClientListener,
+    api: StartingApi,
+    stop: CancellationToken,
+) -> JoinHandle<()> {
+    let served = serve_starting(listener, api, stop.cancelled_owned());
+    tasks::spawn(async move {
+        if let Err(error) = served.await {
+            tracing::error!(%error, "the operator's listener ended");
+        }
+    })
 }
 
 /// Serves `/metrics` until the node stops.

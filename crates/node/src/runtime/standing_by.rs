@@ -5,16 +5,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use quorate_files::config::Config;
+use quorate_rpc::Fault;
 use quorate_types::{ChainId, IdentityKey};
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::listen::serve_metrics;
-use crate::api::{StandingByApi, serve_standing_by};
+use super::listen::{serve_metrics, serve_while_starting};
+use crate::api::StartingApi;
 use crate::net::ClientListener;
-use crate::tasks;
 
 /// How it stands, for people.
 #[derive(Default)]
@@ -45,18 +45,14 @@ impl StandingBy {
         let address = &config.listen.admin;
         match ClientListener::bind(address).await {
             Ok(listener) => {
-                let api = StandingByApi {
+                let api = StartingApi {
                     chain,
                     identity,
+                    fault: Fault::standing_by,
                     story,
                     stop_requested: Arc::clone(&stop_requested),
                 };
-                let served = serve_standing_by(listener, api, stop.clone().cancelled_owned());
-                servers.push(tasks::spawn(async move {
-                    if let Err(error) = served.await {
-                        tracing::error!(%error, "the operator's listener ended");
-                    }
-                }));
+                servers.push(serve_while_starting(listener, api, stop.clone()));
             }
             Err(error) => tracing::warn!(%address, %error, "listen.admin {NOT_FREE}"),
         }

@@ -41,6 +41,50 @@ pub struct ServiceInfo {
     /// Whether the validator takes part and heights are certified, lately; absent from older programs.
     #[prost(bool, optional, tag = "13")]
     pub ready: ::core::option::Option<bool>,
+    /// What becomes of transactions; unspecified from older programs.
+    #[prost(enumeration = "Execution", tag = "14")]
+    pub execution: i32,
+}
+/// What a chain does with its transactions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Execution {
+    /// Not told.
+    Unspecified = 0,
+    /// They are payments.
+    Ledger = 1,
+    /// They are ordered and certified, not executed.
+    Opaque = 2,
+    /// They are operations of a market.
+    Market = 3,
+    /// They are operations of a network's beacon.
+    Beacon = 4,
+}
+impl Execution {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "EXECUTION_UNSPECIFIED",
+            Self::Ledger => "EXECUTION_LEDGER",
+            Self::Opaque => "EXECUTION_OPAQUE",
+            Self::Market => "EXECUTION_MARKET",
+            Self::Beacon => "EXECUTION_BEACON",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "EXECUTION_UNSPECIFIED" => Some(Self::Unspecified),
+            "EXECUTION_LEDGER" => Some(Self::Ledger),
+            "EXECUTION_OPAQUE" => Some(Self::Opaque),
+            "EXECUTION_MARKET" => Some(Self::Market),
+            "EXECUTION_BEACON" => Some(Self::Beacon),
+            _ => None,
+        }
+    }
 }
 /// Why a call failed, finer than the gRPC code. Every error carries one `google.rpc.ErrorInfo` whose `domain` is
 /// "quorate" and whose `reason` is a name of this enum without the prefix `ERROR_REASON_`.
@@ -133,6 +177,8 @@ pub enum ErrorReason {
     /// UNAVAILABLE: the validator waits for a seat, or for a share; the message says how it stands. Metadata `chain_id` and `identity`,
     /// in hexadecimal.
     StandingBy = 37,
+    /// UNAVAILABLE: the validator fetches the state from its peers; the message says how far it is. Metadata as for standing by.
+    Joining = 38,
 }
 impl ErrorReason {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -179,6 +225,7 @@ impl ErrorReason {
             Self::NoRandomness => "ERROR_REASON_NO_RANDOMNESS",
             Self::RandomRoundNotReached => "ERROR_REASON_RANDOM_ROUND_NOT_REACHED",
             Self::StandingBy => "ERROR_REASON_STANDING_BY",
+            Self::Joining => "ERROR_REASON_JOINING",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -222,6 +269,7 @@ impl ErrorReason {
             "ERROR_REASON_NO_RANDOMNESS" => Some(Self::NoRandomness),
             "ERROR_REASON_RANDOM_ROUND_NOT_REACHED" => Some(Self::RandomRoundNotReached),
             "ERROR_REASON_STANDING_BY" => Some(Self::StandingBy),
+            "ERROR_REASON_JOINING" => Some(Self::Joining),
             _ => None,
         }
     }

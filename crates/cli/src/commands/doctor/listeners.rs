@@ -65,11 +65,16 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         );
         found.push(Finding::fail("data", says));
     }
-    let stands_by = match !busy && taken.iter().any(|(name, _)| *name == "admin") {
-        true => stands_by(config, known).await,
+    let does = if runs {
+        ErrorReason::Joining
+    } else {
+        ErrorReason::StandingBy
+    };
+    let story = match (runs || !busy) && taken.iter().any(|(name, _)| *name == "admin") {
+        true => story(config, known, does).await,
         false => None,
     };
-    if stands_by.is_some() {
+    if story.is_some() {
         // What it listens on meanwhile.
         taken.retain(|(name, _)| !["admin", "metrics", "peer"].contains(name));
     }
@@ -82,7 +87,8 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         }
     }
     if found.len() == before {
-        let says = match stands_by {
+        let says = match story {
+            Some(story) if runs => format!("the validator joins by state sync: {story}"),
             Some(story) => format!("the validator stands by: {story}"),
             None if runs => "the validator runs".into(),
             None => "the validator does not run, and can listen where it must".into(),
@@ -92,8 +98,8 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     runs
 }
 
-/// How this validator says that it stands, if it stands by.
-async fn stands_by(config: &Config, known: &Known) -> Option<String> {
+/// How this validator says that it stands, if it has no status for this reason.
+async fn story(config: &Config, known: &Known, reason: ErrorReason) -> Option<String> {
     let (chain, identity) = (known.chain.as_ref()?.0.chain_id(), known.identity?);
     let admin = match &config.listen.admin {
         ListenAddress::Tcp(address) => format!("http://{address}"),
@@ -104,7 +110,7 @@ async fn stands_by(config: &Config, known: &Known) -> Option<String> {
         client.admin().get_status(GetStatusRequest {}).await.err()
     };
     let status = tokio::time::timeout(PATIENCE, ask).await.ok()??;
-    let is_own = reason_of(&status) == Some(ErrorReason::StandingBy)
+    let is_own = reason_of(&status) == Some(reason)
         && metadata_of(&status, "chain_id") == Some(chain.to_string())
         && metadata_of(&status, "identity") == Some(identity.to_string());
     is_own.then(|| status.message().to_owned())

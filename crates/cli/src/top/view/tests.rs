@@ -142,6 +142,30 @@ fn one_that_stands_by_is_not_said_to_be_silent() {
 }
 
 #[test]
+fn one_that_joins_shows_how_far_it_is() {
+    let (mut network, now) = (Network::new(["one".into()].into_iter()), Instant::now());
+    for story in ["has 10%", "has 60%"] {
+        network.tell(0, now, Err(Absence::Joins(story.into())));
+    }
+    let lines = shown(&network, now, 120, 20);
+    assert!(lines[2].contains("joins: has 60%"), "{}", lines[2]);
+    network.tell(0, now, Ok(says(0, 10, None)));
+    let told: Vec<&str> = network.warnings.iter().map(|told| &*told.text).collect();
+    assert_eq!(told, ["one has joined", "one joins by state sync"]);
+}
+
+#[test]
+fn a_beacon_is_not_called_a_shard() {
+    let (mut network, now) = (Network::new(["one".into()].into_iter()), Instant::now());
+    let mut answer = says(0, 10, None);
+    let info = answer.info.as_mut().unwrap();
+    info.set_execution(Execution::Beacon);
+    network.tell(0, now, Ok(answer));
+    let lines = shown(&network, now, 120, 20);
+    assert!(lines[0].contains("  beacon  epoch 0"), "{}", lines[0]);
+}
+
+#[test]
 fn numbers_that_change_in_a_reason_are_no_news() {
     let mut network = Network::new(["one".into()].into_iter());
     for heights in [900, 500, 200] {

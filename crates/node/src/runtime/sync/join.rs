@@ -31,6 +31,7 @@ use super::super::term::{ask, begin, write};
 use super::super::waiting;
 use super::own::{Own, carry_over};
 use super::parts::Parts;
+use super::shown::Shown;
 use crate::metrics::{Metrics, gauge};
 use crate::net::PEER_MESSAGE_BYTES_MAX;
 
@@ -78,6 +79,7 @@ pub(crate) struct Join<'a> {
     /// The committee's.
     pub(crate) epoch: Epoch,
     pub(crate) metrics: &'a Metrics,
+    pub(crate) shown: &'a Shown,
 }
 
 /// A point and who offers it.
@@ -118,16 +120,17 @@ impl Join<'_> {
                     );
                     return Ok(());
                 }
-                tracing::info!(
-                    "state sync: no peer offers a point above height {} yet",
-                    self.above
-                );
+                let story = format!("no peer offers a point above height {} yet", self.above);
+                self.shown.tell(story.clone());
+                tracing::info!("state sync: {story}");
                 self.look_for_term().await?;
                 tokio::time::sleep(PAUSE).await;
                 continue;
             };
             let height = offer.place.header.height;
             tracing::info!(%height, peers = offer.peers.len(), "state sync: joining");
+            self.shown
+                .tell(format!("fetches the commits up to height {height}"));
             let Some(tail) = self.tail(&offer).await else {
                 idle.extend(offer.peers.iter().copied());
                 self.look_for_term().await?;
@@ -312,11 +315,14 @@ impl Join<'_> {
         let mut bytes = 0;
         let mut told = Instant::now();
         while !download.is_complete() {
+            let (percent, height) = (download.progress() / 10_000, offer.place.header.height);
+            self.shown
+                .tell(format!("has {percent}% of the state at height {height}"));
             if download.is_exhausted(FAILURES_MAX) {
                 return Ok(false);
             }
             for request in download.requests() {
-                asking.spawn(self.ask_chunk(request, offer.place.header.height));
+                asking.spawn(self.ask_chunk(request, height));
             }
             let Some(Ok((request, answer))) = asking.join_next().await else {
                 return Ok(false);
