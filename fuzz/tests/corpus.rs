@@ -1,7 +1,7 @@
 //! Replays the corpus and a bounded number of seeded mutations of it, for every target.
 //!
-//! `cargo test -p quorate-fuzz --test corpus -- TARGET FILE...` replays files; without files, it runs the targets with that in
-//! their name. `--mutations N` and `--seed N` ask for more, `--write` makes the corpus's seeds anew and keeps its other files.
+//! `cargo test -p quorate-fuzz --test corpus -- TARGET FILE...` replays files; without files, it runs the targets with one of
+//! the words in their name. `--mutations N` and `--seed N` ask for more, `--write` makes the corpus's seeds anew and keeps its other files.
 #![allow(clippy::unwrap_used, reason = "a test stops where it fails")]
 
 use std::io::Write as _;
@@ -21,8 +21,10 @@ const INPUT_TIME_MAX: Duration = Duration::from_secs(60);
 type Current = Arc<Mutex<Option<(Target, Vec<u8>, Instant)>>>;
 
 struct Arguments {
-    target: Option<String>,
-    files: Vec<PathBuf>,
+    /// A target and its files, or parts of the names of targets.
+    words: Vec<String>,
+    /// Parts of the names of those that are left out.
+    skipped: Vec<String>,
     mutations: Option<u32>,
     seed: u64,
     write: bool,
@@ -32,21 +34,21 @@ fn main() {
     let arguments = arguments();
     let current = Current::default();
     watch(current.clone());
-    if let Some(name) = arguments
-        .target
-        .as_deref()
-        .filter(|_| !arguments.files.is_empty())
+    if let [name, files @ ..] = &arguments.words[..]
+        && files
+            .iter()
+            .any(|file| file.contains(['/', '.']) || Path::new(file).is_file())
     {
         let found = target(name).unwrap_or_else(|| panic!("no target {name}"));
-        for file in &arguments.files {
+        for file in files {
             let accepted = check(&found, &std::fs::read(file).unwrap(), &current, false);
-            println!("{name} {}: accepted: {accepted}", file.display());
+            println!("{name} {file}: accepted: {accepted}");
         }
         return;
     }
     let chosen = |target: &Target| {
-        let name = arguments.target.as_deref();
-        name.is_none_or(|name| target.name.contains(name))
+        let has = |parts: &[String]| parts.iter().any(|part| target.name.contains(part));
+        (arguments.words.is_empty() || has(&arguments.words)) && !has(&arguments.skipped)
     };
     let mut ran = 0;
     for target in all().into_iter().filter(chosen) {
@@ -59,8 +61,8 @@ fn main() {
 /// The arguments that libtest knows and this does not are passed over, so that `cargo test -- --nocapture` works.
 fn arguments() -> Arguments {
     let mut parsed = Arguments {
-        target: None,
-        files: Vec::new(),
+        words: Vec::new(),
+        skipped: Vec::new(),
         mutations: None,
         seed: 0,
         write: false,
@@ -73,9 +75,10 @@ fn arguments() -> Arguments {
             "--seed" => parsed.seed = number().unwrap_or(0),
             "--write" => parsed.write = true,
             "--list" => exit(0),
+            "--skip" => parsed.skipped.extend(arguments.next()),
+            "--test-threads" | "--color" | "--format" => drop(arguments.next()),
             flag if flag.starts_with('-') => {}
-            name if parsed.target.is_none() => parsed.target = Some(name.to_owned()),
-            file => parsed.files.push(file.into()),
+            _ => parsed.words.push(argument),
         }
     }
     parsed
