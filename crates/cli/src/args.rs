@@ -271,7 +271,7 @@ pub(crate) struct RunArgs {
 #[derive(Debug, Args)]
 pub(crate) struct DoctorArgs {
     /// The configuration file.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", default_value = "validator.toml")]
     pub(crate) config: PathBuf,
 }
 

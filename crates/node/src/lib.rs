@@ -21,4 +21,4 @@ pub mod tasks;
 pub mod time;
 
 pub use runtime::database;
-pub use runtime::{Addresses, Node, NodeError, RivalError, StartOptions, sitting};
+pub use runtime::{Addresses, Node, NodeError, RivalError, StartOptions, complete_peers, sitting};

@@ -76,6 +76,7 @@ pub(crate) use self::store::LOG_DIRECTORY;
 use self::store::{Disks, Owner};
 pub use error::NodeError;
 pub use rival::RivalError;
+pub use seats::complete_peers;
 pub(crate) use term::present;
 
 use crate::api::Head;
@@ -235,7 +236,7 @@ impl Node {
         }
         let mut config = config;
         // Where the members of a later committee are, of which the configuration may know none.
-        seats::complete_peers(&mut config, &committee);
+        complete_peers(&mut config, &committee);
         let kept = seats::kept(&config, &secrets);
         if let (Some(kept), Some(_), None) = (&kept, &term, committee.index_of(&own)) {
             seats::forget_old_shares(&config, &committee, kept, None)?;
@@ -259,7 +260,7 @@ impl Node {
                 let epoch = committee.epoch();
                 return Err(NodeError::Left { epoch });
             };
-            seats::complete_peers(&mut config, &committee);
+            complete_peers(&mut config, &committee);
             let is_lost = seats::take(&mut config, &committee, me, &mut secrets).await?;
             if !(is_lost && waits) {
                 break me;
@@ -267,7 +268,7 @@ impl Node {
             may_sit = false;
         };
         // The dealings came with addresses.
-        seats::complete_peers(&mut config, &committee);
+        complete_peers(&mut config, &committee);
         let secrets = secrets.for_member(&committee.members()[me.position()], &mut config);
         // Known before it is marked.
         let ran = how.marked && started::has_run(&config, committee.epoch());

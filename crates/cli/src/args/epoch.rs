@@ -31,7 +31,7 @@ pub(crate) struct NameArgs {
     #[command(flatten)]
     pub(crate) trust: TrustArgs,
     /// Key store of the member's identity.
-    #[arg(long, value_name = "KEYSTORE")]
+    #[arg(long, value_name = "KEYSTORE", default_value = "identity.json")]
     pub(crate) identity_keystore: PathBuf,
     /// Identity key of a validator that joins; once for each.
     #[arg(long, value_name = "IDENTITY", value_parser = identity_key)]

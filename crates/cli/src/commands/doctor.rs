@@ -1,6 +1,7 @@
 //! `quorate doctor`: what is wrong with a validator, before its users are told.
 
 mod disk;
+mod enrolling;
 mod files;
 mod finding;
 mod listeners;
@@ -12,7 +13,7 @@ use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_files::config::Config;
-use quorate_node::share;
+use quorate_node::{complete_peers, share};
 use serde::Serialize;
 
 use self::finding::{Finding, Verdict};
@@ -33,8 +34,12 @@ pub(crate) async fn run(args: DoctorArgs, json: bool) -> Result<(), Failure> {
     }
     let mut found = Vec::new();
     let known = files::look(&config, &mut found);
+    if let Some((_, committee)) = &known.chain {
+        complete_peers(&mut config, committee);
+    }
     let runs = listeners::look(&config, &known, &mut found).await;
     peers::look(&config, &known, runs, &mut found).await;
+    enrolling::look(&config, &known, &mut found).await;
     shards::look(&config, &known, &mut found).await;
     found.extend(disk::look(&config));
     found.extend(machine::look());

@@ -130,7 +130,13 @@ async fn join(args: &ValidatorJoinArgs, endpoint: &str, json: bool) -> Result<()
     let operators = operators.map(|file| Passphrase::locate(Some(file)));
     let operators = operators.transpose().or_fail(Kind::File)?;
     let operators = operators.as_ref().unwrap_or(&passphrase);
-    let operator = keys::identity(&args.operator_keystore, operators).or_fail(Kind::File)?;
+    let operator = keys::identity(&args.operator_keystore, operators).or_fail(Kind::File);
+    let advice =
+        "If the operator's key store has a passphrase of its own: --operator-passphrase-file FILE";
+    let operator = operator.map_err(|failure| match args.operator_passphrase_file {
+        None => failure.advise(advice.to_owned()),
+        Some(_) => failure,
+    })?;
     let identity = keys::identity(&args.identity_keystore, &passphrase).or_fail(Kind::File)?;
     let keystore = &args.encryption_keystore;
     let encryption = if keystore.exists() {

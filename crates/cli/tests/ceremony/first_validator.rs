@@ -124,8 +124,12 @@ impl Town {
         self.running.push(validator);
         let name = name.replacen("IDENTITY", eve.trim(), 1);
         let name = name.replace("IDENTITY", &self.identity(3));
+        // Bo is of another mind at first.
+        self.run(1, "quorate epoch next");
         for person in 0..3 {
             self.run(person, &name);
+            let told = read(&self.home(person).join("log"));
+            assert_eq!(told.contains("named other seats"), person == 0, "{told}");
         }
     }
 
@@ -229,4 +233,11 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
 
     town.seat_eve();
     town.until_ready(EVE, ready);
+    // Nobody has written down where she is, or she where they are.
+    for person in [0, EVE] {
+        town.start(person, "quorate doctor", "log").wait().unwrap();
+        let said = read(&town.home(person).join("log"));
+        let is_known = said.contains("the validator runs") && !said.contains("has no address");
+        assert!(is_known, "{said}");
+    }
 }

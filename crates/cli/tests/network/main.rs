@@ -20,6 +20,7 @@ mod handover;
 mod kill;
 mod liar;
 mod market;
+mod newcomer;
 mod operator;
 mod pair;
 mod paying;

@@ -51,7 +51,7 @@ pub enum GenesisFileError {
     },
     /// The file's layout is of another version.
     #[error(
-        "{}: the layout has version {found}, this program knows {VERSION}: use the program that the chain's members agreed on",
+        "{}: the layout has version {found}, this program knows {VERSION}: if it is a genesis file, use the program that the chain's members agreed on",
         path.display()
     )]
     Version {

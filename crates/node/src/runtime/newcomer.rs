@@ -8,8 +8,8 @@ use quorate_files::address::check_reachable;
 use quorate_files::config::Config;
 use quorate_files::keystore::Secrets;
 use quorate_ledger::duties::record::{Progress, Seat};
-use quorate_rpc::ledger::v1::GetTermRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
+use quorate_rpc::ledger::v1::{GetServiceInfoRequest, GetTermRequest};
 use quorate_rpc::submit::v1::SubmitTransactionRequest;
 use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 use quorate_sync::Term;
@@ -28,6 +28,9 @@ use crate::random::generator;
 /// How many heights an enrolment may take to be ordered before it is sent again. A chain that stands still gets one.
 const AGAIN_AFTER: u64 = 10;
 
+/// What to see to while nobody has answered for this chain.
+const WHERE: &str = "`enrol_at`, or `shards`, must name the public listener of a member of this genesis file's chain";
+
 /// Enrols while it stands by.
 pub(crate) struct Newcomer<'a> {
     /// Of validators of the chain. One is asked until it fails.
@@ -41,6 +44,8 @@ pub(crate) struct Newcomer<'a> {
     is_lost: bool,
     /// How many that were asked have failed, one after the other.
     failed: usize,
+    /// Whether one of them has ever answered for this chain. Until then the configuration may be wrong.
+    is_confirmed: bool,
     /// The height at which the validator that is asked took an enrolment.
     sent: Option<Height>,
 }
@@ -81,6 +86,7 @@ impl<'a> Newcomer<'a> {
             is_lost: is_lost || kept.can_open(Epoch(u64::MAX)),
             kept,
             failed: 0,
+            is_confirmed: false,
             sent: None,
         }))
     }
@@ -102,7 +108,12 @@ impl<'a> Newcomer<'a> {
                 self.failed = self.failed.saturating_add(1);
                 // Each is named once, however long all of them fail.
                 if self.failed <= self.channels.len() {
-                    shown.tell(&format!("cannot enrol at {}: {error}", self.channels[0].0));
+                    let story = format!("cannot enrol at {}: {error}", self.channels[0].0);
+                    if self.is_confirmed {
+                        shown.tell(&story);
+                    } else {
+                        shown.warn(&format!("{story}; {WHERE}"));
+                    }
                 }
                 self.channels.rotate_left(1);
                 self.sent = None;
@@ -116,6 +127,13 @@ impl<'a> Newcomer<'a> {
         seats: impl Fn(&Term) -> bool,
     ) -> Result<(Option<Term>, String), String> {
         let mut ledger = LedgerServiceClient::new(self.channels[0].1.clone());
+        let answer = ledger.get_service_info(GetServiceInfoRequest {}).await;
+        let answer = answer.map_err(|status| status.message().to_owned())?;
+        let theirs = answer.into_inner().info.unwrap_or_default().chain_id;
+        if theirs[..] != self.genesis.chain_id().0 {
+            return Err("it is on another chain".into());
+        }
+        self.is_confirmed = true;
         let answer = ledger.get_term(GetTermRequest {}).await;
         let answer = answer.map_err(|status| status.message().to_owned())?;
         let answer = answer.into_inner();
@@ -140,7 +158,7 @@ impl<'a> Newcomer<'a> {
     /// What must happen before somebody may enrol who neither sits nor is expected.
     fn waits_for(&self) -> String {
         if self.genesis.is_drawn() {
-            return "waits until the beacon draws this validator".into();
+            return "waits until the beacon draws this validator; `quorate validator list` shows whether it is registered".into();
         }
         let own = self.identity.public();
         format!(

@@ -400,7 +400,7 @@ fn is_old(path: &Path, own: Option<ThresholdKey>) -> bool {
 
 /// Adds the members of a committee that the configuration does not know, at the addresses that they enrolled with.
 #[inline]
-pub(crate) fn complete_peers(config: &mut Config, committee: &Committee) {
+pub fn complete_peers(config: &mut Config, committee: &Committee) {
     let known = std::fs::read_to_string(config.data_dir.join(ADDRESSES)).unwrap_or_default();
     for line in known.lines() {
         let Some((identity, address)) = line.split_once(' ') else {

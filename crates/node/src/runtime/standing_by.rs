@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use quorate_files::config::Config;
+use quorate_files::config::{Config, Listen};
 use quorate_rpc::Fault;
 use quorate_types::{ChainId, IdentityKey};
 use tokio::net::TcpListener;
@@ -120,6 +120,22 @@ impl StandingBy {
         drop(self.stop);
         for server in self.servers {
             let _ = server.await;
+        }
+    }
+}
+
+/// Warns of the listeners that a validator has only once it sits, and could not have now. `has_peer` if it listens to peers already.
+pub(crate) fn warn_of_taken(listen: &Listen, has_peer: bool) {
+    let later = [
+        ("public", Some(listen.public)),
+        ("peer", Some(listen.peer).filter(|_| !has_peer)),
+        ("http", listen.http),
+    ];
+    for (name, address) in later {
+        if let Some(address) = address
+            && let Err(error) = std::net::TcpListener::bind(address)
+        {
+            tracing::warn!(%address, %error, "listen.{name} {NOT_FREE}");
         }
     }
 }

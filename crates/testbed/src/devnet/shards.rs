@@ -138,8 +138,9 @@ fn instructions(network: &ShardedNetwork, directory: &Path) -> String {
     let every = format!("{genesis}{}", shards.collect::<String>());
     let beacon = &network.beacon.endpoints(1)[0];
     format!(
-        "wrote {} shards and a beacon to {}; start each validator with `quorate run --config`: they carry what the shards say to each \
-         other. Then\nquorate shard status {every}\nquorate audit {every}\n\
+        "wrote {} shards and a beacon to {}; start each validator with `quorate run --config FOLDER/validator-N/validator.toml`, in every \
+         folder there: they carry what the shards say to each other. The keys of the beacon's operators are in beacon/operators, and \
+         beacon/passphrase opens them. Then\nquorate shard status {every}\nquorate audit {every}\n\
          quorate validator list {genesis} --endpoint {beacon}",
         count,
         directory.display()

@@ -73,15 +73,22 @@ impl<'a> Draft<'a> {
         adjusted().or_fail(Kind::File)
     }
 
-    /// Writes the file. `head` says whose it is, and `names` are the peers'.
-    pub(super) fn write(&self, config: &Config, head: &str, names: &[&str]) -> Result<(), Failure> {
+    /// Writes the file. `head` says whose it is, and `names` are the peers'. Gives what a validator reads there.
+    pub(super) fn write(
+        &self,
+        config: &Config,
+        head: &str,
+        names: &[&str],
+    ) -> Result<Config, Failure> {
         let head = format!(
             "{head}. What is commented out has its default; `quorate config show` prints what counts."
         );
         let (text, out) = (config.to_commented_toml(&head, names), &self.0.out);
         // Whoever starts the validator must not be the first to find a fault.
-        Config::parse(&text, out).or_fail(Kind::File)?;
-        write_file(out, text.as_bytes(), Audience::Everybody, Existing::Keep).or_fail(Kind::File)
+        let read = Config::parse(&text, out).or_fail(Kind::File)?;
+        write_file(out, text.as_bytes(), Audience::Everybody, Existing::Keep)
+            .or_fail(Kind::File)?;
+        Ok(read)
     }
 }
 

@@ -21,6 +21,8 @@ pub(super) struct Joining {
     identity: String,
     /// Where the others reach this validator.
     address: String,
+    /// Where its operator does.
+    admin: String,
     /// Whether a beacon says who sits, not the members' operators.
     drawn: bool,
     #[serde(flatten)]
@@ -57,13 +59,14 @@ pub(super) fn write(args: &ConfigJoinArgs) -> Result<Joining, Failure> {
     };
     let config = draft.adjust(&usual, &args.address)?;
     let head = format!("A validator that joins the chain \"{}\"", genesis.name);
-    draft.write(&config, &head, &["this validator"])?;
+    let config = draft.write(&config, &head, &["this validator"])?;
     Ok(Joining {
         config: args.file.out.display().to_string(),
         genesis: args.genesis.display().to_string(),
         chain_id: genesis.chain_id().to_hex(),
         identity: identity.to_hex(),
         address: args.address.clone(),
+        admin: config.listen.admin.url(),
         drawn: genesis.is_drawn(),
         made: own.made,
     })
@@ -96,12 +99,16 @@ impl Joining {
             ("reached at", self.address.clone()),
         ]);
         text.push_str(&self.made.text());
+        let doctor = shell::command(["doctor", "--config", &self.config]);
         let run = shell::command(["run", "--config", &self.config, "--stand-by"]);
-        text.push_str(&format!("Start it; it waits for its seat:\n  {run}\n"));
+        let status = shell::command(["status", "--admin", &self.admin]);
+        text.push_str(&format!(
+            "Check it and start it. It waits for its seat, and says how that stands:\n  {doctor}\n  {run}\n  {status}\n"
+        ));
         text.push_str(&match self.drawn {
             true => "The beacon can draw it once it is registered:\n  quorate validator join --help\n".into(),
             false => format!(
-                "Operators of a quorum of the members give it one. Each says:\n  quorate epoch next --join {}\n",
+                "Operators of a quorum of the members seat it. Each says, beside its own validator:\n  quorate epoch next --join {}\n",
                 self.identity
             ),
         });

@@ -114,8 +114,12 @@ impl Visitor {
         committee: &Committee,
     ) -> Result<Self, TlsError> {
         let (chain, shard) = (genesis.chain_id(), genesis.shard);
+        let listed = || config.peers.iter().map(|peer| peer.identity);
+        // A member that answers at another's address is named, also if it is not listed.
+        let members = || committee.members().iter().map(|member| member.identity);
         let tls = |secret: &IdentitySecret| {
-            let identities = config.peers.iter().map(|peer| peer.identity);
+            let unlisted = members().filter(|member| listed().all(|peer| peer != *member));
+            let identities = listed().chain(unlisted);
             PeerTls::for_newcomer(&chain, shard, secret, identities)
         };
         let member = known.secret.as_ref().filter(|_| known.seat().is_some());

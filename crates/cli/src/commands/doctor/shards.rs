@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use quorate_console::client::Client;
-use quorate_console::failure::Failure;
 use quorate_console::output::grouped;
 use quorate_files::config::Config;
 use quorate_node::net::Authorities;
@@ -32,12 +31,8 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     if own == ShardId::BEACON {
         return;
     }
-    if let Some(file) = &config.ca_file {
-        if let Err(error) = Authorities::read(Some(file)) {
-            return found.push(Finding::fail("shards", format!("ca_file: {error}")));
-        }
-        // The same as the validator does.
-        quorate_console::tls::believe(file.clone());
+    if let Err(says) = believe(config) {
+        return found.push(Finding::fail("shards", says));
     }
     let beacon = network.beacon.as_ref().map(|_| ShardId::BEACON);
     let all: Vec<ShardId> = beacon.into_iter().chain(network.numbers()).collect();
@@ -50,17 +45,14 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
             continue;
         }
         for endpoint in &entry.endpoints {
-            let (endpoint, asked) = (endpoint.clone(), endpoint.clone());
-            let asking = tokio::spawn(async move { timeout(ANSWER, ask(&asked)).await });
-            visits.push((shard, endpoint, asking));
+            visits.push((shard, endpoint, tokio::spawn(ask(endpoint.clone()))));
         }
     }
     for (shard, endpoint, asking) in visits {
         let answer = asking.await.expect("asking does not panic");
         found.push(match answer {
-            Ok(Ok(info)) => judge(network, shard, &endpoint, &info),
-            Ok(Err(failure)) => Finding::warn(name(shard), failure.to_string()),
-            Err(_) => Finding::warn(name(shard), format!("{endpoint} does not answer in time")),
+            Ok(info) => judge(network, shard, endpoint, &info),
+            Err(why) => Finding::warn(name(shard), why),
         });
     }
     let is_named = |shard: &ShardId| config.shards.iter().any(|entry| entry.shard == shard.0);
@@ -70,8 +62,22 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     }
 }
 
-async fn ask(endpoint: &str) -> Result<ServiceInfo, Failure> {
-    Client::connect(endpoint).await?.info().await
+/// Believes those who vouch for `https://` endpoints, as the validator does.
+pub(super) fn believe(config: &Config) -> Result<(), String> {
+    if let Some(file) = &config.ca_file {
+        Authorities::read(Some(file)).map_err(|error| format!("ca_file: {error}"))?;
+        quorate_console::tls::believe(file.clone());
+    }
+    Ok(())
+}
+
+/// What answers at a public listener, or why nothing does.
+pub(super) async fn ask(endpoint: String) -> Result<ServiceInfo, String> {
+    let asking = async { Client::connect(&endpoint).await?.info().await };
+    match timeout(ANSWER, asking).await {
+        Ok(answer) => answer.map_err(|failure| failure.to_string()),
+        Err(_) => Err(format!("{endpoint} does not answer in time")),
+    }
 }
 
 fn name(shard: ShardId) -> String {

@@ -69,6 +69,8 @@ struct NamedSeats {
     seats: Vec<String>,
     /// Those of them that signed two blocks of one round, as far as the endpoint has seen; proved.
     convicted: Vec<String>,
+    /// How many members have named other seats. `change` is of those that most have named.
+    named_otherwise: usize,
     change: Change,
 }
 
@@ -101,11 +103,21 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
     let convicted = liars.map(IdentityKey::to_hex).collect();
     let shown = seats.iter().map(IdentityKey::to_hex).collect();
     let epoch = before.epoch.0;
-    let after = name(&client, trust.key.chain(), &before, &identity, seats).await?;
+    let after = name(
+        &client,
+        trust.key.chain(),
+        &before,
+        &identity,
+        seats.clone(),
+    )
+    .await?;
+    let words = after.sitting.iter().filter_map(|it| it.named.as_ref());
+    let otherwise = words.filter(|word| !word.seats.is_empty() && word.seats != seats);
     let named = NamedSeats {
         epoch,
         seats: shown,
         convicted,
+        named_otherwise: otherwise.count(),
         change: Change::new(&after),
     };
     output::print(json, &named, |named| {
@@ -116,6 +128,12 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
         ]);
         for (index, member) in named.seats.iter().enumerate() {
             text.push_str(&format!("{index:>9}  {member}\n"));
+        }
+        if named.named_otherwise > 0 {
+            text.push_str(&format!(
+                "{} of the members have named other seats than these: `next` counts for those that most have named\n",
+                named.named_otherwise
+            ));
         }
         for member in &named.convicted {
             text.push_str(&format!(

@@ -25,7 +25,7 @@ use super::super::error::NodeError;
 use super::super::founding::{Founder, look_now_and_then};
 use super::super::newcomer::Newcomer;
 use super::super::seats::{kept, may_sit};
-use super::super::standing_by::StandingBy;
+use super::super::standing_by::{StandingBy, warn_of_taken};
 use super::super::sync::{Client, client};
 use super::{verified, write};
 use crate::api::{Drain, SyncApi, SyncSource, ViewError};
@@ -55,6 +55,7 @@ pub(crate) async fn stand_by(
     let mut newcomer = Newcomer::new(config, genesis, secrets, lost_disk || term.is_some())?;
     let own = secrets.identity.public();
     let shown = StandingBy::begin(config, genesis.chain_id(), own).await;
+    warn_of_taken(&config.listen, word.server.is_some());
     shown.note_seat(committee.index_of(&own).is_some());
     let newest = AtomicU64::new(committee.epoch().0);
     let sits = |term: &Term| {

@@ -1,0 +1,78 @@
+//! A newcomer is told of its mistakes before anybody names it.
+
+use std::net::TcpListener;
+
+use quorate_node::net::free_address;
+
+use crate::committee::{Committee, finished, until};
+
+/// The newcomer takes the place of the last validator of `own`, with that chain's genesis file.
+fn configure(own: &Committee, enrol_at: &str, public: &TcpListener) {
+    std::fs::remove_dir_all(own.path("validator-3")).unwrap();
+    std::fs::create_dir(own.path("validator-3")).unwrap();
+    let [genesis, out] = [own.path("genesis.json"), own.config(3)];
+    let files = [&genesis, &out].map(|file| file.to_str().unwrap());
+    let join = finished(&[
+        "config",
+        "join",
+        "--scrypt-log2=8",
+        &format!("--genesis={}", files[0]),
+        &format!("--out={}", files[1]),
+        &format!("--enrol-at={enrol_at}"),
+        &format!("--address={}", free_address().unwrap()),
+        &format!("--set=listen.public={}", public.local_addr().unwrap()),
+        "--set=listen.admin=unix:admin.sock",
+        "--set=listen.metrics=127.0.0.1:0",
+    ]);
+    let story = String::from_utf8_lossy(&join.stderr);
+    assert!(join.status.success(), "{story}");
+    let socket = own.path("validator-3/admin.sock");
+    let told = String::from_utf8(join.stdout).unwrap();
+    assert!(told.contains(socket.to_str().unwrap()), "{told}");
+}
+
+/// The doctor's line on where the newcomer enrols.
+fn enrolling(own: &Committee) -> String {
+    let doctor = finished(&["doctor", "--config", own.config(3).to_str().unwrap()]);
+    let said = String::from_utf8(doctor.stdout).unwrap();
+    let is_it = |line: &&str| line.split_whitespace().nth(1) == Some("enrolling");
+    said.lines().find(is_it).expect(&said).to_owned()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn another_chain_a_wrong_listener_and_a_taken_port_are_named() {
+    let (mut own, mut other) = (Committee::lay_out(), Committee::lay_out());
+    for committee in [&mut own, &mut other] {
+        committee.run(0);
+        let answers = async || committee.head(0).await.is_some();
+        until("an answer", || committee.log(0), answers).await;
+    }
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+
+    configure(&own, &own.public(0), &taken);
+    let line = enrolling(&own);
+    assert!(line.starts_with("ok"), "{line}");
+
+    configure(&own, &format!("http://{}", own.listen(0).admin), &taken);
+    let line = enrolling(&own);
+    assert!(
+        line.starts_with("warn") && line.contains("public listener"),
+        "{line}"
+    );
+
+    configure(&own, &other.public(0), &taken);
+    let line = enrolling(&own);
+    assert!(
+        line.starts_with("FAIL") && line.contains("this genesis file makes"),
+        "{line}"
+    );
+    own.run_with(3, &["--stand-by"]);
+    for warning in [
+        "it is on another chain",
+        "listen.public cannot be listened on",
+    ] {
+        let is_it = |line: &str| line.contains("WARN") && line.contains(warning);
+        let story = || own.log(3);
+        until(warning, story, async || story().lines().any(is_it)).await;
+    }
+}
