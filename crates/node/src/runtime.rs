@@ -305,16 +305,17 @@ impl Node {
         let mut restored = Archive::restore(&opened.tables)?;
         let (tables, wal) = (&opened.tables, &mut opened.wal);
         let of = term.as_ref();
-        let mut begun = term::enter(&committee, of, me, tables, wal, &restored)?;
+        // Whoever has run with this share, and not from this store, may have said what it does not know. So has a rival.
+        let told_lost = how.lost_disk || had_rival;
+        let mut begun = term::enter(&committee, of, me, tables, wal, &restored, told_lost || ran)?;
         if let (Begun::Missing, Some(term)) = (begun, of)
             && term::reach(&genesis, &own, term, tables, wal)?
         {
             restored = Archive::restore(tables)?;
-            begun = term::enter(&committee, of, me, tables, wal, &restored)?;
+            begun = term::enter(&committee, of, me, tables, wal, &restored, told_lost || ran)?;
         }
         restored = Archive::restore(&opened.tables)?;
-        // Whoever has run with this share, and not from this store, may have said what it does not know. So has a rival.
-        let lost = how.lost_disk || had_rival || (ran && begun != Begun::Before);
+        let lost = told_lost || (ran && begun != Begun::Before);
         if how.join || begun == Begun::Missing {
             let shown = sync::Shown::new(genesis.chain_id(), identity);
             let join = sync::Join {
@@ -324,6 +325,7 @@ impl Node {
                 tables: &opened.tables,
                 peers: sync_clients(&channels_to),
                 above: restored.certified,
+                lost,
                 begins: of.filter(|_| begun == Begun::Missing),
                 wrote_as: term::writer_of_log(&opened.tables, &genesis, &own)?,
                 waiting_bytes: pool_limits(&config).bytes_max,

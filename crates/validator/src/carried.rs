@@ -51,6 +51,11 @@ impl Carried {
         }
     }
 
+    /// Notes that the log may not be all there was, whatever it says itself. Call it after all records.
+    pub const fn lose(&mut self) {
+        self.lost = true;
+    }
+
     /// The highest round of a block that the validator may have made. It may go on from a point only if that lies below the point's
     /// garbage-collection round: others may need blocks above, and only their author may have them.
     #[must_use]

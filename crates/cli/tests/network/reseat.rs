@@ -107,6 +107,32 @@ async fn stop_one_that_joins(committee: &mut Committee) {
     shut_down(committee).await;
 }
 
+/// The last validator finds by itself that its store is lost, joins, and ends before it has run. Its next start still asks all three
+/// others before it proposes, and not just two.
+async fn end_one_that_has_joined(committee: &mut Committee, config: &Config) {
+    let obstacle = config.data_dir.join("evidence.jsonl");
+    std::fs::remove_file(&obstacle).unwrap();
+    std::fs::create_dir(&obstacle).unwrap();
+    committee.run(3);
+    assert_eq!(ended(committee.take(3)).await, Some(9));
+    until_said(committee, "state sync: done").await;
+    std::fs::remove_dir(&obstacle).unwrap();
+
+    (0..3).for_each(|index| committee.kill(index));
+    committee.run(3);
+    let admin = format!("http://{}", committee.listen(3).admin);
+    let status = || finished(&["status", "--admin", &admin]);
+    until(
+        "a status",
+        || committee.log(3),
+        async || status().status.success(),
+    )
+    .await;
+    let said = String::from_utf8(status().stdout).unwrap();
+    assert!(said.contains("waits for 3 of 3 peers"), "{said}");
+    (0..3).for_each(|index| committee.run(index));
+}
+
 /// Requires lines among the last validator's metrics.
 fn require_metrics(committee: &Committee, lines: &[&str]) {
     let mut page = String::new();
@@ -217,7 +243,7 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     committee.run_with(3, &["--lost-disk"]);
     stop_one_that_joins(&mut committee).await;
     (0..3).for_each(|index| committee.run(index));
-    committee.run_with(3, &["--lost-disk"]);
+    end_one_that_has_joined(&mut committee, &config).await;
     committee.reach(&ALL, height + 10).await;
 
     lose_disk(&mut committee);

@@ -187,7 +187,7 @@ pub(crate) enum Begun {
 }
 
 /// Begins a term in the store, once, if the state that it begins with is there: of what the log holds until now nothing counts
-/// any more.
+/// any more. That the validator is `lost` is in the log before the term is in the tables: no later start could tell.
 #[inline]
 pub(crate) fn enter(
     committee: &Committee,
@@ -196,6 +196,7 @@ pub(crate) fn enter(
     tables: &Tables,
     wal: &mut Wal<AnyDisk>,
     restored: &Restored,
+    lost: bool,
 ) -> Result<Begun, NodeError> {
     let Some(term) = term else {
         return Ok(Begun::Before);
@@ -217,7 +218,11 @@ pub(crate) fn enter(
     {
         return Ok(Begun::Missing);
     }
-    let position = carry_over(wal, Carried::new(me), last)?;
+    let mut carried = Carried::new(me);
+    if lost {
+        carried.lose();
+    }
+    let position = carry_over(wal, carried, last)?;
     let mut batch = Batch::new();
     put_replay_from(&mut batch, position);
     begin(&mut batch, term);

@@ -69,6 +69,8 @@ pub(crate) struct Join<'a> {
     pub(crate) peers: Vec<(ValidatorIndex, Client)>,
     /// The height that this node has reached: only a higher point is of use.
     pub(crate) above: Height,
+    /// Whether it may have made blocks that the log lacks. Once it has joined, only the log can tell a later start.
+    pub(crate) lost: bool,
     /// The term that begins here with the join: nothing that the log holds is of it.
     pub(crate) begins: Option<&'a Term>,
     /// Who made the own blocks that the log holds.
@@ -103,6 +105,9 @@ impl Join<'_> {
         let mut logged = Own::read_back(wal, replay_from, self.me, author, self.waiting_bytes)?;
         if self.begins.is_some() {
             logged.carried = Carried::new(self.me);
+        }
+        if self.lost {
+            logged.carried.lose();
         }
         let own = logged.carried.highest_round();
         // Who offers a point and has nothing of it is passed over until nobody else is left.
