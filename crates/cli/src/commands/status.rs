@@ -176,9 +176,16 @@ fn info_text(info: &ShownInfo) -> String {
         _ if info.executes => "transactions",
         _ => "nothing: opaque payloads",
     };
+    let whose = match info.execution {
+        Some("beacon") => ": that of its own committee, not of its records",
+        _ => "",
+    };
     output::list([
         ("chain", format!("{} ({})", info.chain_id, info.chain_name)),
-        ("shard, epoch", format!("{}, {}", info.shard, info.epoch)),
+        (
+            "shard, epoch",
+            format!("{}, {}{whose}", info.shard, info.epoch),
+        ),
         ("certified", format!("height {}", grouped(info.head_height))),
         (
             "available",

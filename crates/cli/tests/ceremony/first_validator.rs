@@ -240,4 +240,19 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
         let is_known = said.contains("the validator runs") && !said.contains("has no address");
         assert!(is_known, "{said}");
     }
+    assert!(
+        town.running[3].wait().unwrap().success(),
+        "Di's ends by itself"
+    );
+    for (person, says) in [
+        (3, "goes on without this validator"),
+        (0, "take it out of `peers`"),
+    ] {
+        town.start(person, "quorate doctor", "log").wait().unwrap();
+        let said = read(&town.home(person).join("log"));
+        assert!(
+            said.contains(says) && !said.contains("FAIL  share"),
+            "{said}"
+        );
+    }
 }

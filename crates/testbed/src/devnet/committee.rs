@@ -55,7 +55,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
             None => "",
         };
         tell!(
-            "wrote {} validators to {}; start each with `quorate run --config`{place}",
+            "wrote {} validators to {}; start each with `quorate run --config validator-N/validator.toml`{place}, which says where it listens",
             plan.validators,
             directory.path().display()
         );

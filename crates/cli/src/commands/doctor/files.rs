@@ -48,6 +48,7 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
         let says = "there is none: a newcomer enrols for one with --stand-by, a member that has lost its own with --lost-disk";
         found.push(Finding::warn("share", says));
     }
+    let has_left = !awaits_share && has_left(config, &known);
     let mut read = |about, path: &Path| {
         let keystore = Keystore::read(path);
         let told = keystore.map_err(|error| found.push(Finding::fail(about, error.to_string())));
@@ -55,7 +56,7 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
     };
     let stores = Stores {
         identity: read("identity", &config.identity_keystore),
-        share: match awaits_share {
+        share: match awaits_share || has_left {
             true => None,
             false => read("share", &config.share_keystore),
         },
@@ -78,7 +79,15 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
     }
     if let (Some((genesis, committee)), Some(identity)) = (&known.chain, known.identity) {
         let Some((_, me)) = known.seat() else {
-            outside(config, committee, &identity, awaits_share, found);
+            if has_left {
+                let says = format!(
+                    "the committee of epoch {} goes on without this validator, and its share is erased; to be named again it needs `enrol_at` and --stand-by",
+                    committee.epoch()
+                );
+                found.push(Finding::warn("committee", says));
+            } else {
+                outside(config, committee, &identity, awaits_share, found);
+            }
             return known;
         };
         found.extend(stores.misfit(config, committee, me));
@@ -100,6 +109,19 @@ fn awaits_share(config: &Config, known: &Known) -> bool {
         None => config.enrol_at.is_some(),
     };
     enrols && share::is_missing(config)
+}
+
+/// Whether a later committee does without this validator, whose share is erased.
+fn has_left(config: &Config, known: &Known) -> bool {
+    let (Some((genesis, committee)), Ok(identity)) =
+        (&known.chain, Keystore::read(&config.identity_keystore))
+    else {
+        return false;
+    };
+    let is_outside =
+        matches!(identity.public(), PublicKey::Identity(own) if committee.index_of(&own).is_none());
+    let is_erased = config.share_keystore.exists() && share::is_missing(config);
+    committee.epoch() > genesis.epoch && is_outside && is_erased
 }
 
 /// The key stores that can be read.

@@ -187,6 +187,15 @@ fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: u64) -> Finding 
         Met::Fault(AddressFault::Wrong(wrong)) => {
             Finding::fail(about, misled(committee, address, wrong))
         }
+        Met::Fault(AddressFault::Unreachable(_))
+            if committee.index_of(&peer.identity).is_none() =>
+        {
+            let says = format!(
+                "does not sit in epoch {}, and is not reached at {address}: if it has left for good, take it out of `peers`",
+                committee.epoch()
+            );
+            Finding::warn(about, says)
+        }
         Met::Fault(fault @ AddressFault::Unreachable(_)) => {
             let says =
                 format!("{address}: {fault}; it does not run, or something keeps its port closed");
