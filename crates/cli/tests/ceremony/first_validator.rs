@@ -110,7 +110,17 @@ impl Town {
         }
     }
 
-    /// Eve gets the genesis file, and the seat of Di.
+    /// Waits for a line of this person's validator.
+    fn until_logged(&self, person: usize, line: &str) {
+        let since = Instant::now();
+        let log = || read(&self.home(person).join("validator.log"));
+        while !log().contains(line) {
+            assert!(since.elapsed() < PATIENCE, "no \"{line}\"\n{}", log());
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    }
+
+    /// Eve gets the genesis file, and the seat of Di. She is away while the committee turns.
     fn seat_eve(&mut self) {
         let [configure, start, name, ..] = &commands_of(NETWORKS, "Another committee")[..] else {
             panic!("she is configured, starts, and is named");
@@ -127,10 +137,18 @@ impl Town {
         // Bo is of another mind at first.
         self.run(1, "quorate epoch next");
         for person in 0..3 {
+            if person == 2 {
+                self.until_logged(EVE, "enrolled for the next committee");
+                self.running[EVE].kill().unwrap();
+                self.running[EVE].wait().unwrap();
+            }
             self.run(person, &name);
             let told = read(&self.home(person).join("log"));
             assert_eq!(told.contains("named other seats"), person == 0, "{told}");
         }
+        self.until_logged(3, "not in the committee any more");
+        assert!(self.running[3].wait().unwrap().success());
+        self.running[EVE] = self.start(EVE, start, "validator.log");
     }
 
     fn identity(&self, person: usize) -> String {
@@ -240,10 +258,6 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
         let is_known = said.contains("the validator runs") && !said.contains("has no address");
         assert!(is_known, "{said}");
     }
-    assert!(
-        town.running[3].wait().unwrap().success(),
-        "Di's ends by itself"
-    );
     for (person, says) in [
         (3, "goes on without this validator"),
         (0, "take it out of `peers`"),

@@ -153,7 +153,10 @@ impl<V: LedgerView> LedgerService for LedgerApi<V> {
         let term = self.view.term().map(|term| term.to_bytes().into());
         let sitting = self.view.sitting();
         let sitting = sitting.map(|sitting| sitting.to_bytes().into());
+        let ceremony = self.view.ceremony();
+        let ceremony = ceremony.map(|ceremony| ceremony.to_bytes().into());
         Ok(Response::new(GetTermResponse {
+            ceremony: ceremony.unwrap_or_default(),
             term: term.unwrap_or_default(),
             sitting: sitting.unwrap_or_default(),
             change: self

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_ledger::duties::record::Progress;
+use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_ledger::{AccountOutlook, Snapshot};
 use quorate_rpc::Fault;
 use quorate_sync::Term;
@@ -248,6 +248,11 @@ pub trait LedgerView: Send + Sync + 'static {
 
     /// How far the change to the next committee is, where it changes by itself.
     fn change(&self) -> Option<Progress> {
+        None
+    }
+
+    /// The ceremony that gave the sitting committee its shares, until the next one begins.
+    fn ceremony(&self) -> Option<Ceremony> {
         None
     }
 

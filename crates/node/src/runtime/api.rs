@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_beacon::Report;
 use quorate_ledger::StateChunk;
-use quorate_ledger::duties::record::Progress;
+use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_ledger::duties::{self, Pieces};
 use quorate_sync::{CommitRecord, Point, Term, Withdrawal};
 use quorate_types::{
@@ -146,6 +146,11 @@ impl LedgerView for Service {
         let snapshot = self.shared.archive.latest_snapshot();
         let changes = snapshot.rules_number() >= Consent::ASKED_FROM;
         changes.then(|| duties::progress(&snapshot)).flatten()
+    }
+
+    fn ceremony(&self) -> Option<Ceremony> {
+        let (ceremony, _) = duties::ceremony(&self.shared.archive.latest_snapshot())?;
+        (ceremony.epoch == self.shared.committee.epoch()).then_some(ceremony)
     }
 
     fn convicted(&self) -> Vec<Conviction> {

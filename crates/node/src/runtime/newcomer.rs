@@ -7,7 +7,7 @@ use quorate_crypto::IdentitySecret;
 use quorate_files::address::check_reachable;
 use quorate_files::config::Config;
 use quorate_files::keystore::Secrets;
-use quorate_ledger::duties::record::{Progress, Seat};
+use quorate_ledger::duties::record::{Ceremony, Progress, Seat};
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::ledger::v1::{GetServiceInfoRequest, GetTermRequest};
 use quorate_rpc::submit::v1::SubmitTransactionRequest;
@@ -141,10 +141,15 @@ impl<'a> Newcomer<'a> {
             [] => None,
             bytes => Some(term::verified(bytes, self.genesis)?),
         };
+        let progress = Progress::from_bytes(&answer.change);
         if term.as_ref().is_some_and(seats) {
+            // Who was away during its ceremony may know nobody's address.
+            let made = Ceremony::from_bytes(&answer.ceremony).ok();
+            if let Some(ceremony) = made.or_else(|| progress.ok()?.ceremony) {
+                remember(self.data_dir, &ceremony.seats).map_err(|error| error.to_string())?;
+            }
             return Ok((term, "the committee has this validator".into()));
         }
-        let progress = Progress::from_bytes(&answer.change);
         let progress =
             progress.map_err(|_| "the committee of this chain does not change by itself")?;
         let own = self.identity.public();

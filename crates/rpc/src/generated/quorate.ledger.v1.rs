@@ -233,6 +233,10 @@ pub struct GetTermResponse {
     /// Sitting members that signed two blocks of one round, as far as this validator has seen; at most 128.
     #[prost(message, repeated, tag = "4")]
     pub convicted: ::prost::alloc::vec::Vec<ConvictedMember>,
+    /// The canonical encoding of the ceremony that gave the sitting committee its shares, which says where its members are; empty if
+    /// there was none, or the next one has begun.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub ceremony: ::prost::bytes::Bytes,
 }
 /// A member with what convicts it, whoever looks at it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
