@@ -4,12 +4,18 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
+use quorate_console::change::progress;
+use quorate_console::client::Client;
+use quorate_console::keys;
 use quorate_files::config::Config;
-use quorate_files::keystore::Keystore;
+use quorate_files::genesis_file;
+use quorate_files::keystore::{Keystore, Passphrase};
 use quorate_rpc::admin::v1::ShutdownRequest;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::ledger::v1::GetServiceInfoRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
+use quorate_rpc::submit::v1::SubmitTransactionRequest;
+use quorate_types::{DomainTag, Duty, Encode, Epoch, IdentitySignature, Seats};
 
 use crate::committee::{Committee, connect, ended, finished, until};
 use crate::handover::run;
@@ -174,6 +180,51 @@ async fn a_committee_that_would_rest_gets_fresh_shares_after_so_many_heights() {
         epoch(&committee, 0).await >= Some(1)
     })
     .await;
+}
+
+/// Of one block one word is verified. Both wait at a validator that has no peers yet, and so get into the same block.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_word_that_shared_a_block_with_another_counts_when_it_is_sent_again() {
+    let mut committee = Committee::lay_out();
+    committee.run(0);
+    until(
+        "a start",
+        || committee.log(0),
+        async || epoch(&committee, 0).await.is_some(),
+    )
+    .await;
+    let genesis = genesis_file::read(&committee.path("genesis.json")).unwrap();
+    let passphrase = Passphrase::from_file(&committee.path("passphrase")).unwrap();
+    let members = genesis.committee().unwrap();
+    let words = [0, 1].map(|index| {
+        let keystore = committee.path(&format!("validator-{index}/identity.json"));
+        let identity = keys::identity(&keystore, &passphrase).unwrap();
+        let mut word = Seats {
+            chain: genesis.chain_id(),
+            epoch: Epoch(1),
+            sequence: 1,
+            by: identity.public(),
+            seats: members.members().iter().map(|it| it.identity).collect(),
+            quorum: None,
+            signature: IdentitySignature([0; IdentitySignature::LENGTH]),
+        };
+        word.signature = identity.sign(DomainTag::Seats, &word.signed_bytes());
+        SubmitTransactionRequest {
+            transaction: Duty::Seats(word).to_bytes().into(),
+            ..SubmitTransactionRequest::default()
+        }
+    });
+    let client = Client::connect(&committee.public(0)).await.unwrap();
+    let do_both_count = async || {
+        for word in words.clone() {
+            client.submit().submit_transaction(word).await.unwrap();
+        }
+        let sitting = progress(&client).await.unwrap().unwrap().sitting;
+        sitting.iter().filter(|it| it.named.is_some()).count() == 2
+    };
+    assert!(!do_both_count().await);
+    (1..4).for_each(|index| committee.run(index));
+    until("both words", || committee.log(0), do_both_count).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -164,6 +164,7 @@ fn execute(ledger: &mut Ledger, commit: &Commit, shared: &Shared) -> Result<(), 
     shared.settle(commit, &execution);
     shared.archive.push(execution);
     drop(turn);
+    shared.note_duties(commit);
     shared.consider_next(commit);
     shared.observe_commit(height, arrivals);
     journey::height(Step::Executed, height, commit.leader.round);

@@ -39,13 +39,22 @@ enum Kind {
     Held(CeremonyId, ValidatorIndex),
 }
 
+/// A duty that was taken from a client.
+#[derive(Clone, Copy)]
+struct Brought {
+    id: TransactionId,
+    at: Height,
+    /// It may count for nothing all the same: of one block one duty is verified.
+    is_ordered: bool,
+}
+
 /// What was said here about the next committee.
 #[derive(Default)]
 pub(crate) struct Naming {
     /// The name that was taken from a client and is not ordered yet. One at a time: nobody pays for them.
     waiting: Option<TransactionId>,
-    /// What was last brought of each kind for the committee's change, and when.
-    brought: SortedMap<Kind, (TransactionId, Height)>,
+    /// What was last brought of each kind for the committee's change.
+    brought: SortedMap<Kind, Brought>,
     /// The committee that this validator has last consented to, and when.
     consented: Option<(Hash32, Height)>,
     /// The last one that it has not: people are told once.
@@ -108,22 +117,43 @@ impl Shared {
                 return Err(SubmitError::Rejected(RejectCode::NoValidator));
             }
         };
-        let snapshot = self.archive.latest_snapshot();
-        let height = snapshot.height();
         // Nobody pays for them, so there is one at a time.
         let lately = self.naming().brought.get(&kind).copied();
+        let snapshot = self.archive.latest_snapshot();
+        let at = snapshot.height();
+        let check = || duties::check(&snapshot, &duty);
         match lately {
-            Some((waiting, _)) if waiting == id => return Ok(id.into()),
-            Some((_, at)) if height.0 < at.0.saturating_add(NEXT_DUTY_AFTER) => {
+            Some(same) if same.id == id => {
+                if !same.is_ordered || check().is_err() {
+                    return Ok(id.into());
+                }
+            }
+            Some(other) if at.0 < other.at.0.saturating_add(NEXT_DUTY_AFTER) => {
                 return Err(SubmitError::PoolFull { retry: RETRY_POOL });
             }
-            _ => {}
+            _ => check().map_err(SubmitError::Rejected)?,
         }
-        duties::check(&snapshot, &duty).map_err(SubmitError::Rejected)?;
         let pushed = self.push(vec![bytes]).into_iter();
         pushed.collect::<Result<Vec<()>, _>>()?;
-        self.naming().brought.insert(kind, (id, height));
+        let brought = Brought {
+            id,
+            at,
+            is_ordered: false,
+        };
+        self.naming().brought.insert(kind, brought);
         Ok(id.into())
+    }
+
+    /// Notes which of the duties that clients brought are in a commit that was executed.
+    pub(super) fn note_duties(&self, commit: &Commit) {
+        let blocks = commit.blocks.iter();
+        let own = blocks.filter(|block| block.author() == self.me);
+        for (_, bytes) in own.flat_map(|block| block.about_committee()) {
+            let id = TransactionId::of_bytes(bytes);
+            for brought in self.naming().brought.values_mut() {
+                brought.is_ordered |= brought.id == id;
+            }
+        }
     }
 
     fn naming(&self) -> MutexGuard<'_, Naming> {
