@@ -40,6 +40,10 @@ impl Identity {
     ) -> anyhow::Result<Self> {
         let keystore = named.map_or_else(|| folder.join("identity.json"), Path::to_owned);
         let is_new = named.is_none() && !keystore.exists();
+        if !is_new {
+            // A wrong file is the fault to name, not that no passphrase lies beside it.
+            Keystore::read(&keystore)?;
+        }
         let beside = keystore.with_file_name(PASSPHRASE);
         let (mut rng, mut made) = (random::generator(), Made::default());
         let (passphrase, passphrase_file) = match passphrase.open() {

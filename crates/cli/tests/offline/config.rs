@@ -47,6 +47,8 @@ fn a_newcomer_gets_an_identity_and_a_configuration() {
     join(&desk, genesis, "no/validator.toml", &enrol).fails(3, &["mkdir -p no"]);
     with(&["--shard", &format!("1={MEMBER}")]).fails(2, &["stands alone"]);
     with(&["--set", "log.format=xml"]).fails(3, &["xml"]);
+    with(&["--set", "identity_keystore=mine.json"]).fails(2, &["--identity-keystore"]);
+    with(&["--identity-keystore", "none.json"]).fails(3, &["none.json"]);
     let left = std::fs::read_dir(desk.path("eve")).unwrap();
     assert_eq!(left.count(), 0, "what is refused makes nothing");
 

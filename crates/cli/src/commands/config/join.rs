@@ -31,6 +31,7 @@ pub(super) struct Joining {
 
 /// Writes the configuration, and makes an identity if there is none.
 pub(super) fn write(args: &ConfigJoinArgs) -> Result<Joining, Failure> {
+    require_flags(&args.file.settings).or_fail(Kind::Usage)?;
     let draft = Draft::begin(&args.file)?;
     let genesis = genesis_file::read(&args.genesis);
     let genesis = genesis.context("a newcomer needs the chain's genesis file, from any member");
@@ -70,6 +71,16 @@ pub(super) fn write(args: &ConfigJoinArgs) -> Result<Joining, Failure> {
         drawn: genesis.is_drawn(),
         made: own.made,
     })
+}
+
+/// Refuses `--set` for the keys that have flags: what is checked, made and printed here would be of another value.
+fn require_flags(settings: &[(String, String)]) -> anyhow::Result<()> {
+    for (key, _) in settings {
+        let has_flag = ["enrol_at", "genesis", "identity_keystore"].contains(&key.as_str());
+        let flag = key.replace('_', "-");
+        ensure!(!has_flag, "--set {key}: give it as --{flag}");
+    }
+    Ok(())
 }
 
 /// Requires that the validator finds members to enrol at, and hears of a beacon's draws.
