@@ -105,17 +105,26 @@ impl Network {
         self.warnings.truncate(WARNINGS);
     }
 
-    /// The highest certified height that anybody has.
-    pub(super) fn certified(&self) -> u64 {
-        let heights = self
-            .members
-            .iter()
-            .filter_map(|member| member.status.as_ref());
-        heights
-            .map(GetStatusResponse::certified_height)
-            .max()
-            .unwrap_or_default()
+    /// What all have last said.
+    pub(super) fn statuses(&self) -> impl Iterator<Item = &GetStatusResponse> {
+        self.members.iter().filter_map(|it| it.status.as_ref())
     }
+
+    /// The highest certified height that anybody has of the chain that a status is of.
+    pub(super) fn certified(&self, of: &GetStatusResponse) -> u64 {
+        let same = self.statuses().filter(|it| chain(it) == chain(of));
+        let heights = same.map(GetStatusResponse::certified_height);
+        heights.max().unwrap_or_default()
+    }
+
+    /// How many chains the validators are of.
+    pub(super) fn chains(&self) -> usize {
+        self.statuses().map(chain).collect::<BTreeSet<_>>().len()
+    }
+}
+
+fn chain(status: &GetStatusResponse) -> &[u8] {
+    status.info.as_ref().map_or(&[], |info| &info.chain_id)
 }
 
 impl Member {

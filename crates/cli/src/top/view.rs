@@ -46,33 +46,42 @@ pub(super) fn members_in(rows: usize) -> usize {
 }
 
 fn summary(network: &Network) -> Line {
-    let said = network
-        .members
-        .iter()
-        .find_map(|member| member.status.as_ref());
-    let Some(info) = said.and_then(|status| status.info.as_ref()) else {
-        return Line::plain(" nobody has answered yet");
-    };
-    let ready = network
-        .members
-        .iter()
-        .filter(|member| member.is_ready())
-        .count();
+    let members = || network.members.iter();
+    let ready = members().filter(|member| member.is_ready()).count();
     let all = network.members.len();
+    let color = if ready == all { GOOD } else { BAD };
+    let ready = Line::colored(format!("{ready} of {all} ready"), color);
+    let paused = if network.paused { "  paused" } else { "" };
+    let paused = Line::styled(paused.to_owned().reverse());
+    let mut said = network.statuses();
+    let Some((status, info)) = said.find_map(|status| Some((status, status.info.as_ref()?))) else {
+        let answers = |member: &Member| {
+            matches!(
+                member.absence,
+                Some(Absence::StandsBy(_) | Absence::Joins(_))
+            )
+        };
+        return match members().any(answers) {
+            true => Line::from_iter([Line::plain(" "), ready, paused]),
+            false => Line::plain(" nobody has answered yet"),
+        };
+    };
+    let chains = network.chains();
+    if chains > 1 {
+        return Line::from_iter([Line::plain(format!(" {chains} chains  ")), ready, paused]);
+    }
     let chain = hex::encode(info.chain_id.get(..6).unwrap_or_default());
     let shard = match info.execution() {
         Execution::Beacon => "beacon".to_owned(),
         _ => format!("shard {}", info.shard()),
     };
     let epoch = info.epoch();
-    let color = if ready == all { GOOD } else { BAD };
-    let paused = if network.paused { "  paused" } else { "" };
     Line::from_iter([
         Line::styled(format!(" {} ", info.chain_name).bold()),
         Line::plain(format!("{chain}  {shard}  epoch {epoch}  ")),
-        Line::colored(format!("{ready} of {all} ready"), color),
-        Line::plain(format!("  height {}", grouped(network.certified()))),
-        Line::styled(paused.to_owned().reverse()),
+        ready,
+        Line::plain(format!("  height {}", grouped(network.certified(status)))),
+        paused,
     ])
 }
 
@@ -82,8 +91,8 @@ type Column = (&'static str, usize, fn(Line, usize) -> Line);
 /// The headings, and the members from the first one that is shown.
 fn table(network: &Network, width: usize) -> Vec<Line> {
     let members = || network.members.iter();
-    let committee = members().find_map(|member| member.status.as_ref());
-    let size = committee.map_or(0, |status| status.peers.len() + 1);
+    let sizes = network.statuses().map(|status| status.peers.len() + 1);
+    let size = sizes.max().unwrap_or(0);
     let named = members().map(|member| member.name.chars().count());
     let mut columns: [Column; 10] = [
         ("#", 3, Line::right),
@@ -113,16 +122,15 @@ fn table(network: &Network, width: usize) -> Vec<Line> {
         cells.collect()
     };
     let head = columns.map(|(heading, _, _)| Line::colored(heading, DIM));
-    let newest = network.certified();
     // Each curve has the same scale, so that they can be compared.
     let rates = members().flat_map(|member| &member.heights);
     let most = rates.copied().fold(1.0, f64::max);
     let rows = members().skip(network.above);
-    let rows = rows.map(|member| row(member, newest, most));
+    let rows = rows.map(|member| row(member, network, most));
     [head.into()].into_iter().chain(rows).map(line).collect()
 }
 
-fn row(member: &Member, newest: u64, most: f64) -> Vec<Line> {
+fn row(member: &Member, network: &Network, most: f64) -> Vec<Line> {
     let state = match (&member.absence, &member.status) {
         (Some(Absence::Silent(_)), _) => Line::colored("does not answer", BAD),
         (Some(Absence::StandsBy(_)), _) => Line::colored("stands by", DIM),
@@ -142,7 +150,7 @@ fn row(member: &Member, newest: u64, most: f64) -> Vec<Line> {
         name,
         state,
         Line::plain(grouped(certified)),
-        Line::plain(grouped(newest - certified)),
+        Line::plain(grouped(network.certified(status) - certified)),
         Line::plain(format!("{:.0}", member.heights.back().unwrap_or(&0.0))),
         Line::colored(curve(&member.heights, most), Color::DarkCyan),
         Line::plain(format!("{:.0}", member.transactions)),

@@ -51,6 +51,23 @@ fn line_with<'a>(lines: &'a [String], text: &str) -> &'a str {
 }
 
 #[test]
+fn a_validator_is_behind_those_of_its_own_chain_alone() {
+    let mut network = Network::new(["ada", "bo", "cy"].map(String::from).into_iter());
+    let now = Instant::now();
+    network.tell(0, now, Err(Absence::Joins("asks".into())));
+    assert_eq!(shown(&network, now, 120, 20)[0], " 0 of 3 ready");
+    for (place, (chain, height)) in [(1, 9_000), (2, 70), (2, 63)].into_iter().enumerate() {
+        let mut status = says(0, height, None);
+        status.info.as_mut().unwrap().chain_id = vec![chain; 32].into();
+        network.tell(place, now, Ok(status));
+    }
+    let lines = shown(&network, now, 120, 20);
+    assert_eq!(lines[0], " 2 chains  3 of 3 ready");
+    let behind = lines[2..5].iter().map(|row| row.split_whitespace().nth(4));
+    assert!(behind.eq(["0", "0", "7"].map(Some)), "{lines:#?}");
+}
+
+#[test]
 fn a_killed_validator_is_seen_by_whoever_watches() {
     let mut network = Network::new((0..4).map(|name| format!("validator-{name}")));
     let began = Instant::now();
