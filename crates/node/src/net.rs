@@ -37,8 +37,8 @@ pub use free_address::free_address;
 #[cfg(any(test, feature = "test-utils"))]
 pub use in_process::Calls;
 pub use incoming::{CONNECTIONS_PER_PEER_MAX, PeerIdentity, serve_members, serve_peers};
-pub use listener::ClientListener;
 pub(crate) use listener::lend_port;
+pub use listener::{ClientListener, SocketFile};
 pub use tls::PeerTls;
 pub use verifier::WrongServer;
 pub use visit::{AddressFault, identity_at};

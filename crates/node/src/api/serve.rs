@@ -251,8 +251,7 @@ async fn serve(
     let shutdown = Box::pin(async move {
         shutdown.await;
         if let Some(file) = file {
-            // One that stays is taken over by the next start.
-            let _ = std::fs::remove_file(file);
+            file.remove();
         }
         stop.start();
     });

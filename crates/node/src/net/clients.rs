@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -21,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
 use super::accept::Accepting;
-use super::listener::ClientListener;
+use super::listener::{ClientListener, SocketFile};
 use super::tracked::{Caller, Tracked};
 use crate::open_files;
 
@@ -86,7 +85,7 @@ impl Clients {
     }
 
     /// The file to remove when nobody is accepted any more, but before this is dropped.
-    pub(crate) fn file(&self) -> Option<PathBuf> {
+    pub(crate) fn file(&self) -> Option<Arc<SocketFile>> {
         self.accepting.listener().file()
     }
 

@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Once};
 
 use quorate_files::address::ListenAddress;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixSocket, UnixStream};
@@ -21,9 +22,24 @@ pub enum ClientListener {
     /// On a port.
     Tcp(TcpListener),
     /// On a socket with this path.
-    Unix(UnixListener, PathBuf),
+    Unix(UnixListener, Arc<SocketFile>),
     /// On the socket of another listener, which goes on after this one.
-    Lent(UnixListener, PathBuf),
+    Lent(UnixListener, Arc<SocketFile>),
+}
+
+/// The file of a socket.
+#[derive(Debug)]
+pub struct SocketFile {
+    path: PathBuf,
+    removed: Once,
+}
+
+impl SocketFile {
+    /// Only once: afterwards the path may be another process's.
+    pub(crate) fn remove(&self) {
+        // One that stays is taken over by the next start.
+        self.removed.call_once(|| drop(fs::remove_file(&self.path)));
+    }
 }
 
 impl ClientListener {
@@ -36,7 +52,8 @@ impl ClientListener {
             ListenAddress::Tcp(address) => TcpListener::bind(address).await.map(Self::Tcp),
             ListenAddress::Unix(path) => {
                 let listener = bind_socket(path).await?;
-                Ok(Self::Unix(listener, path.clone()))
+                let (path, removed) = (path.clone(), Once::new());
+                Ok(Self::Unix(listener, Arc::new(SocketFile { path, removed })))
             }
         }
     }
@@ -45,11 +62,11 @@ impl ClientListener {
     pub(crate) fn lend(&self) -> io::Result<Self> {
         match self {
             Self::Tcp(listener) => lend_port(listener).map(Self::Tcp),
-            Self::Unix(listener, path) | Self::Lent(listener, path) => {
+            Self::Unix(listener, file) | Self::Lent(listener, file) => {
                 let same = listener.as_fd().try_clone_to_owned()?;
                 Ok(Self::Lent(
                     UnixListener::from_std(same.into())?,
-                    path.clone(),
+                    Arc::clone(file),
                 ))
             }
         }
@@ -59,15 +76,23 @@ impl ClientListener {
     pub fn address(&self) -> io::Result<ListenAddress> {
         match self {
             Self::Tcp(listener) => listener.local_addr().map(ListenAddress::Tcp),
-            Self::Unix(_, path) | Self::Lent(_, path) => Ok(ListenAddress::Unix(path.clone())),
+            Self::Unix(_, file) | Self::Lent(_, file) => Ok(ListenAddress::Unix(file.path.clone())),
         }
     }
 
     /// The file to remove before this is closed: as long as it listens, no other process takes the path.
-    pub(super) fn file(&self) -> Option<PathBuf> {
+    pub(super) fn file(&self) -> Option<Arc<SocketFile>> {
         match self {
             Self::Tcp(_) | Self::Lent(..) => None,
-            Self::Unix(_, path) => Some(path.clone()),
+            Self::Unix(_, file) => Some(Arc::clone(file)),
+        }
+    }
+}
+
+impl Drop for ClientListener {
+    fn drop(&mut self) {
+        if let Self::Unix(_, file) = self {
+            file.remove();
         }
     }
 }
@@ -150,10 +175,24 @@ mod tests {
         let lent = own.lend().unwrap();
         let _first = UnixStream::connect(&path).await.unwrap();
         lent.accept().await.unwrap();
-        assert_eq!(lent.file(), None, "the file is not its to remove");
+        assert!(lent.file().is_none(), "the file is not its to remove");
         let _second = UnixStream::connect(&path).await.unwrap();
         drop(lent);
         own.accept().await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_listener_takes_its_own_file_along_and_no_later_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("admin.sock");
+        let address = ListenAddress::Unix(path.clone());
+        let draining = ClientListener::bind(&address).await.unwrap();
+        draining.file().unwrap().remove();
+        let next = ClientListener::bind(&address).await.unwrap();
+        drop(draining);
+        assert!(path.exists());
+        drop(next);
+        assert!(!path.exists());
     }
 
     #[tokio::test]
@@ -169,6 +208,7 @@ mod tests {
         assert_eq!(refused.kind(), ErrorKind::AddrInUse);
 
         drop(first);
+        drop(UnixListener::bind(&path).unwrap());
         assert!(path.exists(), "as after a crash");
         let second = ClientListener::bind(&address).await.unwrap();
         let client = UnixStream::connect(&path);
