@@ -24,6 +24,7 @@ mod venue;
 use std::process::ExitCode;
 
 use quorate_console::failure::Failure;
+use quorate_console::output;
 use quorate_console::tell;
 use quorate_console::tls;
 use quorate_testbed::{bench, devnet, settle, sim};
@@ -32,6 +33,7 @@ use args::{Cli, Command, ShardCommand};
 
 fn main() -> ExitCode {
     let cli = Cli::read();
+    let json = cli.json;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
@@ -43,6 +45,10 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             tell!("error: {failure}");
+            if let Some(facts) = failure.json().filter(|_| json) {
+                // The exit code and the line above say what matters more.
+                let _ = output::print(true, &facts, |_| String::new());
+            }
             failure.exit_code()
         }
     }

@@ -38,6 +38,8 @@ pub struct Failure {
     error: anyhow::Error,
     /// What to do next, on lines of its own.
     advice: Option<String>,
+    /// What a program needs to go on.
+    facts: Option<serde_json::Value>,
 }
 
 impl Failure {
@@ -47,6 +49,7 @@ impl Failure {
             kind,
             error: error.into(),
             advice: None,
+            facts: None,
         }
     }
 
@@ -76,6 +79,21 @@ impl Failure {
             advice: Some(advice),
             ..self
         }
+    }
+
+    /// The same failure, with what `--json` prints of it.
+    #[must_use]
+    pub fn with_facts(self, facts: serde_json::Value) -> Self {
+        Self {
+            facts: Some(facts),
+            ..self
+        }
+    }
+
+    /// What `--json` prints of it, if anything: under `error`, so that no reader takes it for what it has asked for.
+    pub fn json(&self) -> Option<serde_json::Value> {
+        let facts = self.facts.as_ref()?;
+        Some(serde_json::json!({ "error": facts }))
     }
 
     /// What kind it is.

@@ -19,10 +19,11 @@ use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::Keystore;
 use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_types::{
-    AccountId, AssetId, Body, Epoch, Hash32, IdentityKey, Outcome, Predecessor, Round, ShardId,
-    Transaction, TransactionId,
+    AccountId, AssetId, Body, Epoch, Hash32, IdentityKey, Outcome, Predecessor, RejectCode, Round,
+    ShardId, Transaction, TransactionId,
 };
 use serde::Serialize;
+use serde_json::json;
 
 use super::account;
 use super::follow::{self, Destination};
@@ -40,6 +41,8 @@ pub(crate) struct Shown {
     /// Who signed it, where that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     account: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lane: Option<u16>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sequence: Option<u64>,
     status: &'static str,
@@ -67,6 +70,7 @@ impl Shown {
         Self {
             transaction: id.to_hex(),
             account: None,
+            lane: None,
             sequence: None,
             status: "accepted",
             height: None,
@@ -388,6 +392,7 @@ async fn outcome(
     let signed = handed.signed;
     let mut shown = Shown {
         account: Some(signed.account.to_hex()),
+        lane: Some(signed.lane),
         sequence: Some(signed.sequence),
         ..Shown::new(&signed.id, trust)
     };
@@ -397,12 +402,11 @@ async fn outcome(
             let (receipt, alike) = agreed.map_err(|failure| handed.in_doubt(failure))?;
             (outcome, shown.agreed) = (receipt, Some(alike));
         }
-        judge(&mut shown, &outcome, &signed.id, trust).map_err(|failure| {
-            if failure.kind() == Kind::Rejected {
-                return failure;
-            }
-            handed.in_doubt(failure)
-        })?;
+        let judged = judge(&mut shown, &outcome, &signed.id, trust);
+        if let Some(code) = judged.map_err(|failure| handed.in_doubt(failure))? {
+            let failure = rejected(&signed.id, &outcome, code);
+            return Err(failure.with_facts(signed.facts(Some(code))));
+        }
     }
     Ok(shown)
 }
@@ -418,7 +422,12 @@ async fn show(
     let trust = Trust::establish(trust.genesis.as_deref(), &client).await?;
     let mut shown = Shown::new(id, &trust);
     match client.outcome(*id).await? {
-        Some(outcome) => judge(&mut shown, &outcome, id, &trust)?,
+        Some(outcome) => {
+            if let Some(code) = judge(&mut shown, &outcome, id, &trust)? {
+                let facts = json!({ "transaction": id.to_hex(), "rejected": code.name() });
+                return Err(rejected(id, &outcome, code).with_facts(facts));
+            }
+        }
         None => shown.status = "pending",
     }
     output::print(json, &shown, text)?;
@@ -433,13 +442,13 @@ pub(crate) fn open(key: &Path, signing: &SigningArgs) -> Result<IdentitySecret, 
     keystore.open_identity(&passphrase, key).or_fail(Kind::File)
 }
 
-/// Verifies an outcome as far as it is certified, and fails if the transaction was rejected.
+/// Verifies an outcome as far as it is certified, and says why the transaction was rejected, if it was.
 fn judge(
     shown: &mut Shown,
     outcome: &TransactionOutcome,
     id: &TransactionId,
     trust: &Trust,
-) -> Result<(), Failure> {
+) -> Result<Option<RejectCode>, Failure> {
     shown.height = Some(outcome.height);
     let receipt = outcome.receipt.as_ref();
     let receipt = receipt.ok_or_else(|| incomplete("receipt"))?;
@@ -467,16 +476,17 @@ fn judge(
         ));
     }
     if let Outcome::Rejected { code } = receipt.outcome {
-        let error = anyhow!(
-            "transaction {id} was rejected at height {}: {code} ({})",
-            outcome.height,
-            code.name()
-        );
-        return Err(Failure::new(Kind::Rejected, error));
+        return Ok(Some(code));
     }
     shown.deltas = ShownDelta::all(&receipt.outcome);
     shown.withdrawal = ShownWithdrawal::of(&receipt.outcome);
-    Ok(())
+    Ok(None)
+}
+
+fn rejected(id: &TransactionId, outcome: &TransactionOutcome, code: RejectCode) -> Failure {
+    let (height, name) = (outcome.height, code.name());
+    let error = anyhow!("transaction {id} was rejected at height {height}: {code} ({name})");
+    Failure::new(Kind::Rejected, error)
 }
 
 fn incomplete(what: &str) -> Failure {

@@ -129,4 +129,13 @@ async fn f_and_one_equal_receipts_spare_the_wait_for_a_certificate() {
         assert_eq!(output.status.code(), Some(2));
         assert!(String::from_utf8_lossy(&output.stderr).contains(told));
     }
+
+    // A program learns why a payment was refused.
+    let output = pay(&["--lane", "1", "--sequence", "1000000"]);
+    assert_eq!(output.status.code(), Some(10));
+    let error = &serde_json::from_slice::<Value>(&output.stdout).unwrap()["error"];
+    assert!(
+        error["rejected"] == "BadSequence" && error["lane"] == 1,
+        "{error}"
+    );
 }

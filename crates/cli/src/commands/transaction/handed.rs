@@ -17,6 +17,7 @@ use quorate_rpc::{metadata_of, reason_of};
 use quorate_types::{
     AccountId, Body, Encode, IdentityKey, RejectCode, SignedTransaction, TransactionId,
 };
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
@@ -55,6 +56,17 @@ impl Signed {
                 _ => None,
             },
         }
+    }
+
+    /// What programs are told of it where a command fails: enough to ask for it, and to hand in the same one again.
+    pub(super) fn facts(&self, rejected: Option<RejectCode>) -> Value {
+        json!({
+            "transaction": self.id.to_hex(),
+            "account": self.account.to_hex(),
+            "lane": self.lane,
+            "sequence": self.sequence,
+            "rejected": rejected.map(RejectCode::name),
+        })
     }
 }
 
@@ -135,7 +147,8 @@ impl Handed<'_> {
     fn refused(&self, status: &Status) -> Failure {
         let refused = self.client.refused(status);
         let code = metadata_of(status, "code").and_then(|code| code.parse().ok());
-        match (code.and_then(RejectCode::from_number), self.signed.opens) {
+        let code = code.and_then(RejectCode::from_number);
+        let failure = match (code, self.signed.opens) {
             (Some(RejectCode::BadSequence), _) => self.misnumbered(refused),
             (Some(RejectCode::InsufficientFree), Some((owner, sub))) => {
                 let story = "accounts cost something on this chain, and their owners have nothing there yet";
@@ -145,7 +158,8 @@ impl Handed<'_> {
                 ))
             }
             _ => refused,
-        }
+        };
+        failure.with_facts(self.signed.facts(code))
     }
 
     /// The failure for a transaction whose number was refused.
@@ -188,7 +202,8 @@ impl Handed<'_> {
         );
         let genesis = self.signing.trust.genesis.as_deref();
         let show = show_command(&id.to_hex(), self.client.endpoint(), genesis);
-        failure.in_doubt(story).advise(format!(
+        let failure = failure.in_doubt(story).with_facts(self.signed.facts(None));
+        failure.advise(format!(
             "What became of it:\n  {show}\nTo hand in the same one again, which happens once at most:\n  {}",
             self.repeat_command()
         ))

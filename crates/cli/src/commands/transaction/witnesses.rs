@@ -14,7 +14,7 @@ use quorate_files::genesis_file;
 use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_types::TransactionId;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
+use tokio::time::{sleep, timeout};
 
 use crate::args::{SigningArgs, Wait};
 
@@ -90,31 +90,38 @@ impl Witnesses {
         let mut tally = Tally::default();
         let mut asked = JoinSet::new();
         for endpoint in &self.endpoints {
-            asked.spawn(ask(endpoint.clone(), id));
+            let endpoint = endpoint.clone();
+            asked.spawn(async move {
+                let said = timeout(WAIT, ask(&endpoint, id)).await;
+                said.map_err(|_| endpoint)
+            });
         }
-        let mut said = Some(first);
+        let mut silent = Vec::new();
+        let mut said = Ok(first);
         loop {
-            if let Some(outcome) = said {
-                let alike = tally.add(&outcome);
-                if alike >= self.enough {
-                    return Ok((outcome, alike));
+            match said {
+                Ok(outcome) => {
+                    let alike = tally.add(&outcome);
+                    if alike >= self.enough {
+                        return Ok((outcome, alike));
+                    }
                 }
+                Err(endpoint) => silent.push(endpoint),
             }
             said = match asked.join_next().await {
                 Some(answer) => answer.or_fail(Kind::Endpoint)?,
-                None => return Err(tally.failure(self.enough)),
+                None => return Err(tally.failure(self.enough, &silent)),
             };
         }
     }
 }
 
-/// What a validator says of a transaction, once it has executed it. `None` if it does not in time.
-async fn ask(endpoint: String, id: TransactionId) -> Option<TransactionOutcome> {
-    let end = Instant::now() + WAIT;
-    while Instant::now() < end {
-        if let Ok(client) = Client::connect(&endpoint).await {
+/// What a validator says of a transaction, once it has executed it.
+async fn ask(endpoint: &str, id: TransactionId) -> TransactionOutcome {
+    loop {
+        if let Ok(client) = Client::connect(endpoint).await {
             while let Ok(known) = client.outcome(id).await {
-                if known.is_some() {
+                if let Some(known) = known {
                     return known;
                 }
                 sleep(PAUSE).await;
@@ -122,7 +129,6 @@ async fn ask(endpoint: String, id: TransactionId) -> Option<TransactionOutcome> 
         }
         sleep(PAUSE).await;
     }
-    None
 }
 
 /// How many gave which receipt, at which height.
@@ -139,7 +145,7 @@ impl Tally {
         *alike
     }
 
-    fn failure(&self, enough: usize) -> Failure {
+    fn failure(&self, enough: usize, silent: &[String]) -> Failure {
         let most = self.0.values().max().unwrap_or(&0);
         if self.0.len() > 1 {
             let error = anyhow!(
@@ -147,7 +153,9 @@ impl Tally {
             );
             return Failure::new(Kind::Unverified, error);
         }
-        let error = anyhow!("{most} of {enough} validators gave the receipt in time");
+        let silent = silent.join(", ");
+        let error =
+            anyhow!("{most} of {enough} validators gave the receipt in time, and not {silent}");
         Failure::new(Kind::Incomplete, error)
     }
 }
@@ -170,10 +178,10 @@ mod tests {
         };
         let mut tally = Tally::default();
         assert_eq!(tally.add(&outcome(7, b"paid")), 1);
-        assert_eq!(tally.failure(2).kind(), Kind::Incomplete);
+        assert_eq!(tally.failure(2, &[]).kind(), Kind::Incomplete);
         assert_eq!(tally.add(&outcome(8, b"paid")), 1);
         assert_eq!(tally.add(&outcome(7, b"refused")), 1);
-        assert_eq!(tally.failure(2).kind(), Kind::Unverified);
+        assert_eq!(tally.failure(2, &[]).kind(), Kind::Unverified);
         assert_eq!(tally.add(&outcome(7, b"paid")), 2);
     }
 }

@@ -134,6 +134,10 @@ async fn what_may_still_happen_is_named_with_the_commands_that_help() {
     ] {
         assert!(told.contains(part), "{part} is missing in {told}");
     }
+    let facts = &failure.json().unwrap()["error"];
+    let place = [&facts["transaction"], &facts["lane"], &facts["sequence"]];
+    assert_eq!(json!(place), json!([id, 2, 7]));
+    assert!(facts["rejected"].is_null(), "{facts}");
 }
 
 #[tokio::test]
