@@ -47,7 +47,7 @@ pub(crate) use ceremony::{
 pub(crate) use chain::ChainArgs;
 pub(crate) use committee::{CommitteeCommand, CommitteeDrawArgs, CommitteePlanArgs};
 pub(crate) use config::{ConfigCommand, ConfigFileArgs, ConfigJoinArgs, ConfigNewArgs};
-pub(crate) use db::{DbCommand, DbPruneArgs, DbVerifyArgs};
+pub(crate) use db::{DbCommand, DbPruneArgs, DbVerifyArgs, Pin};
 pub(crate) use epoch::{EpochCommand, NameArgs, NextArgs, SeatArgs, TurnArgs};
 pub(crate) use ethereum::{
     EthereumCommand, EthereumRelayArgs, EthereumSettingsArgs, EthereumWithdrawArgs,

@@ -11,11 +11,12 @@ use quorate_console::tell;
 use quorate_files::config::{Config, ConfigError};
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, PublicKey};
+use quorate_node::NodeError;
 use quorate_node::database::{self, Check, DatabaseError, Directory, FileSummary, Part};
 use quorate_types::{Genesis, IdentityKey};
 use serde::Serialize;
 
-use crate::args::{DbCommand, DbPruneArgs, DbVerifyArgs};
+use crate::args::{DbCommand, DbPruneArgs, DbVerifyArgs, Pin};
 
 /// How often long work says how far it is.
 const TELL: Duration = Duration::from_secs(1);
@@ -28,7 +29,7 @@ pub(crate) fn run(command: DbCommand, json: bool) -> Result<(), Failure> {
             let place = Place::read(&args.config)?;
             let state = args.state;
             let written = database::export(&place.directory(), &args.out, state, &mut told())
-                .map_err(failed)?;
+                .map_err(|error| place.failed(error))?;
             print_file(&args.out, &written, WRITTEN, json)
         }
         DbCommand::Import(args) => {
@@ -70,6 +71,26 @@ impl Place {
             path: &self.config.data_dir,
             genesis: &self.genesis,
             identity: self.identity,
+        }
+    }
+
+    /// Whoever was handed a directory was handed its genesis file as well, and goes by another one.
+    fn require_genesis(&self, pin: &Pin) -> Result<(), Failure> {
+        if genesis_file::read(&pin.path).or_fail(Kind::File)? == self.genesis {
+            return Ok(());
+        }
+        let (named, pinned) = (self.config.genesis.display(), pin.path.display());
+        let error = anyhow!("the configuration's genesis file {named} is not that of {pinned}");
+        Err(Failure::new(Kind::File, error))
+    }
+
+    /// Tables do not know where they lie.
+    fn failed(&self, error: DatabaseError) -> Failure {
+        match error {
+            DatabaseError::Store(NodeError::Tables(_)) => {
+                failed(error).context(self.config.data_dir.display().to_string())
+            }
+            _ => failed(error),
         }
     }
 }
@@ -121,24 +142,36 @@ struct ShownCheck {
 #[derive(Serialize)]
 struct ShownVerdict {
     data_dir: String,
+    /// Of the genesis file that it was checked against.
+    chain: String,
     verified: bool,
     checks: Vec<ShownCheck>,
 }
 
 fn verify(args: &DbVerifyArgs, json: bool) -> Result<(), Failure> {
     if let (Some(file), Some(genesis)) = (&args.file, &args.genesis) {
-        let genesis = genesis_file::read(genesis).or_fail(Kind::File)?;
+        let genesis = genesis_file::read(&genesis.path).or_fail(Kind::File)?;
         let found = database::check_file(&genesis, file, &mut told()).map_err(failed)?;
         return print_file(file, &found, "verified", json);
     }
     let config = args.config.as_deref();
     let config = config.context("give --config FILE, or --file FILE and --genesis FILE");
     let place = Place::read(config.or_fail(Kind::Usage)?)?;
-    let checks = database::verify(&place.directory(), &mut told()).map_err(failed)?;
+    if let Some(pin) = &args.genesis
+        && let Err(failure) = place.require_genesis(pin)
+    {
+        if pin.is_typed {
+            return Err(failure);
+        }
+        tell!("warning: QUORATE_GENESIS does not count: {failure}");
+    }
+    let checks = database::verify(&place.directory(), &mut told());
+    let checks = checks.map_err(|error| place.failed(error))?;
     let first = checks.iter().find_map(|check| check.fault.as_ref());
     let first = first.map(ToString::to_string);
     let shown = ShownVerdict {
         data_dir: place.config.data_dir.display().to_string(),
+        chain: place.genesis.chain_id().to_hex(),
         verified: first.is_none(),
         checks: checks.iter().map(shown_check).collect(),
     };
@@ -152,7 +185,9 @@ fn verify(args: &DbVerifyArgs, json: bool) -> Result<(), Failure> {
                 verdict.cloned().unwrap_or_default(),
             ]
         });
-        output::table(["part", "checked", "", ""], rows)
+        let table = output::table(["part", "checked", "", ""], rows);
+        let genesis = place.config.genesis.display();
+        format!("{table}\nchecked against {genesis}, chain {}", shown.chain)
     })?;
     match first {
         None => Ok(()),
@@ -223,7 +258,7 @@ fn prune(args: &DbPruneArgs, json: bool) -> Result<(), Failure> {
     let checked = place.config.check(&args.config);
     checked.map_err(blame_option).or_fail(Kind::Usage)?;
     let freed = database::prune(&place.directory(), &place.config.pruning, &mut told());
-    let freed = freed.map_err(failed)?;
+    let freed = freed.map_err(|error| place.failed(error))?;
     let shown = ShownFreed {
         receipt_heights_dropped: freed.receipt_heights,
         lowest_receipts_height: freed.lowest_receipts.0,

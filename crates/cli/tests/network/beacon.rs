@@ -9,6 +9,7 @@ use quorate_node::net::free_address;
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, until};
+use crate::db::move_history;
 use crate::pair::{ALL, Shard, lay_out, write_swap};
 use crate::reseat::epoch;
 
@@ -96,7 +97,7 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let root = directory.path();
     lay_out(root);
     let http = listen_http(&root.join("beacon/validator-3/validator.toml"));
-    let (beacon, one) = (Beacon::start(root), Shard::start(root, 1));
+    let (beacon, mut one) = (Beacon::start(root), Shard::start(root, 1));
     beacon.committee.reach(&ALL, 1).await;
     one.committee.reach(&ALL, 1).await;
     require_no_shard(&beacon, &one);
@@ -230,4 +231,6 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     };
     let story = || beacon.committee.log(2);
     until("the beacon's notice", story, waits_for_one).await;
+
+    move_history(&mut one.committee).await;
 }

@@ -4,9 +4,11 @@ use std::os::unix::fs::FileExt;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_files::genesis_file;
+use quorate_validator::CHECKPOINT_HEIGHTS;
 use serde_json::Value;
 
-use crate::committee::{Committee, ended, finished};
+use crate::committee::{Committee, ended, finished, quorate};
 
 /// Runs `quorate db`; gives its exit code, and standard output and error.
 fn db(arguments: &[&str]) -> (Option<i32>, String, String) {
@@ -18,6 +20,62 @@ fn db(arguments: &[&str]) -> (Option<i32>, String, String) {
     )
 }
 
+/// An auditor's genesis file counts, and not only the one that came with the directory.
+fn go_by_another_genesis(committee: &Committee, config: &str) {
+    let [own, other] = ["genesis.json", "other.json"].map(|name| committee.path(name));
+    let mut genesis = genesis_file::read(&own).unwrap();
+    genesis.account_fee += 1;
+    genesis_file::write_new(&genesis, &other).unwrap();
+    for (file, expected) in [(&own, 0), (&other, 3), (&committee.path("none.json"), 3)] {
+        let file = file.to_str().unwrap();
+        let (code, _, story) = db(&["verify", "--config", config, "--genesis", file]);
+        assert_eq!(code, Some(expected), "{story}");
+    }
+    let mut verify = quorate(&["db", "verify", "--config", config]);
+    let output = verify.env("QUORATE_GENESIS", &other).output().unwrap();
+    let story = String::from_utf8(output.stderr).unwrap();
+    assert!(
+        output.status.success() && story.contains("other.json"),
+        "{story}"
+    );
+}
+
+/// What was read in verifies, and is written out as it came.
+fn require_imported(config: &str, file: &str) {
+    let (code, table, story) = db(&["verify", "--config", config]);
+    assert_eq!(code, Some(0), "{table}{story}");
+    let again = format!("{file}.again");
+    let (code, _, story) = db(&["export", "--config", config, "--out", &again]);
+    assert_eq!(code, Some(0), "{story}");
+    assert!(std::fs::read(file).unwrap() == std::fs::read(again).unwrap());
+}
+
+/// The first validator's history, up to a checkpoint of the committee that sits, goes to the last one.
+pub(crate) async fn move_history(committee: &mut Committee) {
+    let height = committee.highest(&[0]).await;
+    committee
+        .reach(&[0], height + CHECKPOINT_HEIGHTS + 10)
+        .await;
+    stop(committee).await;
+    committee.kill(3);
+    let [from, to] = [0, 3].map(|index| committee.config(index).display().to_string());
+    let file = committee.path("chain.export").display().to_string();
+    let (code, _, story) = db(&["export", "--config", &from, "--out", &file]);
+    assert_eq!(code, Some(0), "{story}");
+    std::fs::remove_dir_all(committee.path("validator-3/data")).unwrap();
+    let (code, _, story) = db(&["import", "--config", &to, &file]);
+    assert_eq!(code, Some(0), "{story}");
+    require_imported(&to, &file);
+}
+
+/// Stops the first validator in good order.
+async fn stop(committee: &mut Committee) {
+    let child = committee.take(0);
+    let pid = Pid::from_raw(child.id().try_into().unwrap());
+    kill(pid, Signal::SIGTERM).unwrap();
+    ended(child).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_directory_is_checked_written_out_and_read_in() {
     let mut committee = Committee::start();
@@ -27,10 +85,7 @@ async fn a_directory_is_checked_written_out_and_read_in() {
     assert_eq!(code, Some(17), "{story}");
     assert!(story.contains("stop it first"), "{story}");
 
-    let child = committee.take(0);
-    let pid = Pid::from_raw(child.id().try_into().unwrap());
-    kill(pid, Signal::SIGTERM).unwrap();
-    ended(child).await;
+    stop(&mut committee).await;
     let (code, facts, story) = db(&["verify", "--config", &config, "--json"]);
     assert_eq!(code, Some(0), "{facts}{story}");
     let facts: Value = serde_json::from_str(&facts).unwrap();
@@ -41,6 +96,7 @@ async fn a_directory_is_checked_written_out_and_read_in() {
         table.contains("certificates") && !table.contains("BAD"),
         "{table}"
     );
+    go_by_another_genesis(&committee, &config);
     let (code, _, story) = db(&["prune", "--config", &config, "--keep-heights", "5"]);
     assert_eq!(code, Some(2), "{story}");
     assert!(story.contains("--keep-heights is 5"), "{story}");
@@ -65,6 +121,7 @@ async fn a_directory_is_checked_written_out_and_read_in() {
     std::fs::remove_dir_all(committee.path("validator-3/data")).unwrap();
     let (code, _, story) = db(&["import", "--config", &config, &file]);
     assert_eq!(code, Some(0), "{story}");
+    require_imported(&config, &file);
     // It has run with its share before: that its log is gone is known still.
     let (code, story) = {
         let output = finished(&["run", "--config", &config]);
@@ -90,4 +147,15 @@ async fn a_directory_is_checked_written_out_and_read_in() {
         story.contains("at byte 896") && story.contains("height 3"),
         "{story}"
     );
+    changed.set_len(1_000).unwrap();
+    let (code, _, story) = db(&check);
+    assert!(code == Some(5) && story.contains("cut off"), "{story}");
+
+    // A directory of the log without a file is no log.
+    let config = committee.config(0).display().to_string();
+    for file in std::fs::read_dir(committee.path("validator-0/data/log")).unwrap() {
+        std::fs::remove_file(file.unwrap().path()).unwrap();
+    }
+    let (code, _, story) = db(&["verify", "--config", &config]);
+    assert!(code == Some(5) && story.contains("is gone"), "{story}");
 }

@@ -24,12 +24,12 @@ use quorate_store::tables::{Tables, TablesError};
 use quorate_store::wal::WalError;
 use quorate_sync::{Keys, Root, words};
 use quorate_types::{
-    BlockRef, Certificate, Encode, Epoch, EpochProof, Genesis, Header, Height, IdentityKey,
-    SortedMap, StateKey,
+    BlockRef, Certificate, CodecError, Decode, Encode, Epoch, EpochProof, Genesis, Header, Height,
+    IdentityKey, Reader, SortedMap, StateKey, encode_list,
 };
 use quorate_validator::LoggedError;
 
-use super::archive::stored::STATE;
+use super::archive::stored::{PLACE, STATE};
 use super::error::NodeError;
 use super::store::Owner;
 
@@ -40,6 +40,10 @@ pub use verify::{Check, Part, verify};
 
 /// How many certificates are verified with one pairing equation.
 const CERTIFICATES_AT_ONCE: u64 = 1_024;
+/// Longest list of the beacon's words that is read: those of more terms than there are days in a century.
+const WORDS_BYTES_MAX: u32 = 1 << 25;
+/// Key in [`PLACE`] of the [`Words`] under which imported certificates verify.
+const IMPORTED_WORDS: &[u8] = b"imported_words";
 
 /// A data directory, and whose it is.
 #[derive(Clone, Copy, Debug)]
@@ -82,9 +86,9 @@ pub enum DatabaseError {
     /// What is stored does not verify.
     #[error(transparent)]
     Fault(#[from] Fault),
-    /// No certificate is stored yet.
+    /// No state with a certificate is stored yet.
     #[error(
-        "the tables hold no certificate yet: they get them at a checkpoint, every {} heights that the validator runs",
+        "the tables hold no certified state yet: they get one at a checkpoint, every {} heights that the validator runs",
         quorate_validator::CHECKPOINT_HEIGHTS
     )]
     NothingCertified,
@@ -151,7 +155,7 @@ pub enum Fault {
         error: LoggedError,
     },
     /// The index of blocks is malformed, or points at something else than the block.
-    #[error("index of blocks: {reference:?} is not where the index says")]
+    #[error("index of blocks: {} is not where the index says", block_name(reference.as_ref()))]
     Block {
         /// The block; `None` if not even its name can be read.
         reference: Option<BlockRef>,
@@ -230,12 +234,22 @@ pub enum Fault {
     /// A part of the state leads to another root.
     #[error("state: {0}")]
     Chunk(#[from] ChunkError),
-    /// The file ends too early, has something behind its end, or something in it cannot be decoded.
+    /// The file ends too early.
+    #[error("what begins here is cut off: get the file again")]
+    CutOff,
+    /// The file has something behind its end, or something in it cannot be decoded.
     #[error("malformed")]
     Malformed,
     /// The hash at the end is not that of the content.
     #[error("the content is not what the hash at the end says")]
     Hash,
+}
+
+fn block_name(reference: Option<&BlockRef>) -> String {
+    reference.map_or_else(
+        || "a block whose name is malformed".into(),
+        |it| format!("the block of member {} in round {}", it.author, it.round),
+    )
 }
 
 impl From<TablesError> for Fault {
@@ -285,9 +299,16 @@ impl Directory<'_> {
         })
     }
 
-    /// The beacon's words for the keys of committees, as the stored state has them.
-    fn words(&self, tables: &Tables, last: Epoch) -> Vec<EpochProof> {
-        words(&StoredPieces(tables), (self.genesis.epoch, last))
+    /// The beacon's words for the keys of all committees up to the stored state. Without a state: those that an import has brought.
+    fn words(&self, tables: &Tables, head: Option<&Header>) -> Result<Vec<EpochProof>, NodeError> {
+        if let Some(last) = head.map(quorate_ledger::epoch_after) {
+            return Ok(words(&StoredPieces(tables), (self.genesis.epoch, last)));
+        }
+        let Some(imported) = tables.get(PLACE, IMPORTED_WORDS)? else {
+            return Ok(Vec::new());
+        };
+        let Words(words) = Words::from_bytes(&imported).map_err(NodeError::stored("words"))?;
+        Ok(words)
     }
 }
 
@@ -315,6 +336,21 @@ pub fn in_use(directory: &Path) -> std::io::Result<bool> {
     };
     fcntl(&file, FcntlArg::F_GETLK(&mut lock))?;
     Ok(i32::from(lock.l_type) != libc::F_UNLCK)
+}
+
+/// The beacon's words for the keys of committees.
+struct Words(Vec<EpochProof>);
+
+impl Encode for Words {
+    fn encode(&self, out: &mut Vec<u8>) {
+        encode_list(&self.0, out);
+    }
+}
+
+impl Decode for Words {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self(reader.list("words", WORDS_BYTES_MAX)?))
+    }
 }
 
 /// The pieces of a stored state. What cannot be read is not there.

@@ -28,10 +28,9 @@ use quorate_types::{
 };
 
 use super::super::archive::Archive;
-use super::super::archive::stored::stored_certificate;
+use super::super::archive::stored::{stored_below, stored_certificate};
 use super::super::store;
 use super::import::FileSummary;
-use super::verify::words_of;
 use super::{Chain, DatabaseError, Directory, Fault, Progress};
 
 /// What every such file begins with; the last byte is the version.
@@ -61,8 +60,10 @@ pub fn export(
     let opened = store::look_into_tables(directory.path, directory.owner());
     let (tables, _) = directory.opened(opened)?;
     let restored = Archive::restore(&tables)?;
-    let words = words_of(directory, &tables, &restored);
-    let (from, to) = (restored.lowest, restored.certified);
+    let words = directory.words(&tables, restored.head.as_ref())?;
+    // An import has certificates, and no state.
+    let imported = stored_below(&tables)?.filter(|_| restored.head.is_none() && !with_state);
+    let (from, to) = imported.unwrap_or((restored.lowest, restored.certified));
     if to < from {
         return Err(DatabaseError::NothingCertified);
     }

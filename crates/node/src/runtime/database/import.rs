@@ -8,16 +8,18 @@ use quorate_ledger::StateChunk;
 use quorate_ledger::duties::record::piece;
 use quorate_store::tables::Batch;
 use quorate_types::{
-    Blake3, Certificate, ChainId, CodecError, Decode, DomainTag, EpochProof, Genesis, Hash32,
-    Height, IdentityKey, Reader, StateKey,
+    Blake3, Certificate, ChainId, CodecError, Decode, DomainTag, Encode, EpochProof, Genesis,
+    Hash32, Height, IdentityKey, Reader, StateKey,
 };
 
 use super::super::archive::history::put_completed;
-use super::super::archive::stored::{put_below, put_certificate};
+use super::super::archive::stored::{PLACE, put_below, put_certificate};
 use super::super::error::NodeError;
 use super::super::store;
 use super::export::{CERTIFICATE_BYTES, HEAD_BYTES, MAGIC, MAGIC_VOUCHED, after};
-use super::{Chain, DatabaseError, Directory, Fault, Progress};
+use super::{
+    Chain, DatabaseError, Directory, Fault, IMPORTED_WORDS, Progress, WORDS_BYTES_MAX, Words,
+};
 
 /// Most bytes of a chunk of the state that are read: far more than are written.
 const CHUNK_BYTES_MAX: u32 = 64 << 20;
@@ -142,9 +144,10 @@ pub fn import(
         put_completed(&tables, &mut batch, headers)?;
         Ok(tables.commit(&batch)?)
     };
-    let summary = read(genesis, file, progress, take, |_| ())?.summary;
+    let Found { summary, words, .. } = read(genesis, file, progress, take, |_| ())?;
     let mut batch = Batch::new();
     put_below(&mut batch, summary.from, summary.to);
+    batch.put(PLACE, IMPORTED_WORDS, Words(words).to_bytes());
     tables.commit(&batch).map_err(NodeError::Tables)?;
     drop(tables);
     std::fs::rename(unfinished.path(), directory.path).map_err(failed)?;
@@ -160,6 +163,7 @@ struct Found {
     summary: FileSummary,
     /// The certificate of the state's height.
     state: Option<Certificate>,
+    words: Vec<EpochProof>,
 }
 
 /// Verifies a file, and hands out its certificates and the chunks of its state as they are verified.
@@ -224,7 +228,11 @@ fn read(
         bytes: source.offset,
         hash,
     };
-    Ok(Found { summary, state })
+    Ok(Found {
+        summary,
+        state,
+        words: head.words,
+    })
 }
 
 /// The beginning of a file.
@@ -233,17 +241,6 @@ struct Head {
     to: Height,
     state: Option<Height>,
     words: Vec<EpochProof>,
-}
-
-/// Longest list of the beacon's words that is read: those of more terms than there are days in a century.
-const WORDS_BYTES_MAX: u32 = 1 << 25;
-
-struct Words(Vec<EpochProof>);
-
-impl Decode for Words {
-    fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Ok(Self(reader.list("words", WORDS_BYTES_MAX)?))
-    }
 }
 
 struct Source<'a> {
@@ -269,7 +266,7 @@ impl Source<'_> {
                 Ok(())
             }
             Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
-                Err(self.fault(self.offset, Fault::Malformed))
+                Err(self.fault(self.offset, Fault::CutOff))
             }
             Err(source) => Err(DatabaseError::Io {
                 path: self.path.to_owned(),

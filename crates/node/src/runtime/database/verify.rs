@@ -7,8 +7,7 @@ use quorate_store::tables::Tables;
 use quorate_store::wal::{self, Position, Recovered, WalError, WalReader};
 use quorate_sync::CommitRecord;
 use quorate_types::{
-    BlockId, BlockRef, Decode, Encode, EpochProof, Header, Height, Outcome, Reader, blocks_root,
-    merkle_root,
+    BlockId, BlockRef, Decode, Encode, Header, Height, Outcome, Reader, blocks_root, merkle_root,
 };
 use quorate_validator::Logged;
 
@@ -154,7 +153,8 @@ fn log(
     progress: Progress<'_>,
 ) -> Result<Option<ReadLog>, Fault> {
     let path = directory.path.join(store::LOG_DIRECTORY);
-    if !path.is_dir() {
+    let is_empty = |mut files: std::fs::ReadDir| files.next().is_none();
+    if !path.is_dir() || path.read_dir().is_ok_and(is_empty) {
         return match store::had_log(tables)? {
             true => Err(NodeError::LogMissing { path }.into()),
             false => Ok(None),
@@ -253,7 +253,7 @@ fn certificates(
     ranges.push((restored.lowest, restored.certified));
     let mut checked = 0;
     let mut note = None;
-    let words = words_of(directory, tables, restored);
+    let words = directory.words(tables, restored.head.as_ref())?;
     for (from, to) in ranges {
         let mut chain = Chain::from(directory, from, &words)?;
         for height in (from.0..=to.0).map(Height) {
@@ -273,16 +273,6 @@ fn certificates(
     // A validator keeps the last hundred heights or so in its log alone, and a start makes them from there.
     let note = note.map(|note| format!("{note}; any newer ones are in the log alone"));
     Ok(Good { checked, note })
-}
-
-/// The beacon's words for all keys of committees up to the stored state.
-pub(super) fn words_of(
-    directory: &Directory<'_>,
-    tables: &Tables,
-    restored: &Restored,
-) -> Vec<EpochProof> {
-    let last = restored.head.as_ref().map(quorate_ledger::epoch_after);
-    directory.words(tables, last.unwrap_or_default())
 }
 
 /// Headers that the committee has not certified as far as this directory knows.
