@@ -10,7 +10,7 @@ use quorate_crypto::pvss::EncryptionSecret;
 use quorate_files::config::Config;
 use quorate_files::keystore::{self, Keystore, KeystoreError, Passphrase, PublicKey, ScryptCost};
 use quorate_files::{Audience, Existing, WriteError, write_file};
-use quorate_types::{CeremonyId, EncryptionKey, Epoch, ThresholdKey};
+use quorate_types::{CeremonyId, EncryptionKey, Epoch, IdentityKey, ThresholdKey};
 use rand_core::CryptoRng;
 
 use crate::started;
@@ -234,6 +234,25 @@ pub(crate) fn shares(data_dir: &Path) -> Vec<PathBuf> {
     let founding = own.join(FOUNDING);
     let shares = [own, founding].map(|directory| list(&directory, SHARE));
     shares.into_iter().flatten().map(|(path, _)| path).collect()
+}
+
+/// The key of the share in a key store, unless it is erased.
+#[inline]
+pub(crate) fn opens(path: &Path) -> Option<ThresholdKey> {
+    let keystore = Keystore::read(path).ok()?;
+    match keystore.public() {
+        PublicKey::Share(key) if !keystore.is_erased(path) => Some(key),
+        _ => None,
+    }
+}
+
+/// The identity that a configuration names, as its key store says in the clear.
+#[inline]
+pub(crate) fn identity(config: &Config) -> Option<IdentityKey> {
+    match Keystore::read(&config.identity_keystore).ok()?.public() {
+        PublicKey::Identity(own) => Some(own),
+        _ => None,
+    }
 }
 
 /// Key stores of a kind that can be opened, with what they hold. One whose sealing key is gone is of no use.

@@ -66,7 +66,9 @@ use quorate_ledger::{Admission, AdmissionLimits};
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_store::disk::{AnyDisk, MemoryDisk, OsDisk};
 use quorate_sync::{Root, Trust};
-use quorate_types::{Committee, Genesis, Round, RulesNumber, Timestamp, ValidatorIndex};
+use quorate_types::{
+    Committee, Genesis, IdentityKey, Round, RulesNumber, Timestamp, ValidatorIndex,
+};
 use quorate_validator::{BlsCryptography, Cryptography, KeyError, Pool, PoolLimits};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
@@ -234,6 +236,7 @@ impl Node {
         {
             (committee, term) = (found.committee.clone(), Some(found));
         }
+        require_own_shares(&config, &committee, &own)?;
         let mut config = config;
         // Where the members of a later committee are, of which the configuration may know none.
         complete_peers(&mut config, &committee);
@@ -338,6 +341,12 @@ impl Node {
             shown.during(&listeners, &metrics, joining).await?;
             restored = Archive::restore(&opened.tables)?;
         }
+        if lost {
+            recovery::note_loss(&mut opened.wal)?;
+        }
+        if had_rival {
+            rival::unmark(&config.data_dir)?;
+        }
         // From here on something may leave.
         if how.marked {
             started::mark(&config, committee.epoch())?;
@@ -438,7 +447,7 @@ impl Node {
         let mut threads = Vec::new();
         let shared_log = Arc::clone(&shared);
         let wal = opened.wal;
-        let log = move || journal::run(wal, &journal, had_rival, &shared_log);
+        let log = move || journal::run(wal, &journal, &shared_log);
         threads.push(spawn("log", Box::new(log))?);
         let shared_ledger = Arc::clone(&shared);
         let ledger = recovered.ledger;
@@ -624,7 +633,31 @@ pub fn sitting(
     if refusal.is_none() && term.is_none() && !has_enrolled {
         refusal = started::check(config, false).err().map(NodeError::from);
     }
+    if let (None, Some(own)) = (&refusal, crate::kept::identity(config)) {
+        refusal = require_own_shares(config, &committee, &own).err();
+    }
     Ok((committee, refusal))
+}
+
+/// Refuses an identity beside the share of another member of a later committee. It would be taken for one that has left, or has lost
+/// its share, and destroy the keys of the data directory.
+#[inline]
+fn require_own_shares(
+    config: &Config,
+    committee: &Committee,
+    own: &IdentityKey,
+) -> Result<(), NodeError> {
+    for share in crate::kept::shares(&config.data_dir) {
+        let key = crate::kept::opens(&share);
+        let mut members = committee.members().iter();
+        if let Some(member) = members.find(|it| Some(it.share_key) == key && it.identity != *own) {
+            return Err(NodeError::OtherIdentity {
+                share,
+                member: member.identity,
+            });
+        }
+    }
+    Ok(())
 }
 
 /// A number that no other process has.

@@ -1,14 +1,15 @@
 //! Which share a validator sits with. Committees turn, and the configuration need not be changed each time: key stores say in the
 //! clear whose share they hold.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
-use quorate_files::keystore::{Keystore, PublicKey};
+use quorate_files::keystore::Keystore;
 use quorate_types::ThresholdKey;
 
-use crate::{kept, runtime, started};
+use crate::kept::{self, identity, opens};
+use crate::{runtime, started};
 
 /// Makes `share_keystore` the share of the sitting committee, if that is `next_share_keystore`, one that the validator made
 /// for itself, or the one that it last ran with. Files that cannot be read are left to whoever uses them, and says why.
@@ -58,24 +59,23 @@ pub fn is_missing(config: &Config) -> bool {
     !path.exists() || Keystore::read(path).is_ok_and(|keystore| keystore.is_erased(path))
 }
 
+/// Whether there is no share because a later committee does without this validator.
+#[must_use]
+#[inline]
+pub fn has_left(config: &Config) -> bool {
+    let is_outside = || {
+        let genesis = genesis_file::read(&config.genesis).ok()?;
+        let (_, term) = runtime::present(&config.data_dir, &genesis).ok()?;
+        Some(term?.committee.index_of(&identity(config)?).is_none())
+    };
+    is_missing(config) && is_outside() == Some(true)
+}
+
 /// The validator's key in the committee that sits, as far as the data directory knows.
 #[inline]
 fn sitting(config: &Config) -> Option<ThresholdKey> {
     let genesis = genesis_file::read(&config.genesis).ok()?;
     let (committee, _) = runtime::present(&config.data_dir, &genesis).ok()?;
-    let PublicKey::Identity(own) = Keystore::read(&config.identity_keystore).ok()?.public() else {
-        return None;
-    };
-    let me = committee.index_of(&own)?;
+    let me = committee.index_of(&identity(config)?)?;
     Some(committee.members()[me.position()].share_key)
-}
-
-/// The key of the share in a key store, unless it is erased.
-#[inline]
-fn opens(path: &Path) -> Option<ThresholdKey> {
-    let keystore = Keystore::read(path).ok()?;
-    match keystore.public() {
-        PublicKey::Share(key) if !keystore.is_erased(path) => Some(key),
-        _ => None,
-    }
 }

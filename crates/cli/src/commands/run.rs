@@ -102,9 +102,10 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     }
 }
 
-/// Opens the key stores. Whoever `waits` for a seat need not have a share.
+/// Opens the key stores. Whoever `waits` for a seat need not have a share, and neither does one that has left: it may be the only one
+/// who can tell the others who sits.
 fn open(config: &Config, waits: bool) -> Result<Secrets, Failure> {
-    match (share::is_missing(config), waits) {
+    match (share::is_missing(config), waits || share::has_left(config)) {
         (false, _) => Secrets::open(config).or_fail(Kind::File),
         (true, true) => Secrets::open_newcomer(config).or_fail(Kind::File),
         (true, false) => Secrets::open(config).context(NO_SHARE).or_fail(Kind::File),

@@ -269,4 +269,8 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
             "{said}"
         );
     }
+    // Without a share Di still tells who sits, as whoever leaves does.
+    town.running[3] = town.start(3, start, "validator.log");
+    town.until_logged(3, "not in the committee any more");
+    assert!(town.running[3].wait().unwrap().success());
 }

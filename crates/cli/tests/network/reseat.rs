@@ -1,5 +1,6 @@
 //! A committee takes fresh shares by itself, once its operators have said so, whatever happens to its members meanwhile.
 
+use std::collections::BTreeSet;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
@@ -17,7 +18,7 @@ use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::submit::v1::SubmitTransactionRequest;
 use quorate_types::{DomainTag, Duty, Encode, Epoch, IdentitySignature, Seats};
 
-use crate::committee::{Committee, connect, ended, finished, until};
+use crate::committee::{Committee, connect, ended, finished, quorate, until};
 use crate::handover::run;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
@@ -137,6 +138,48 @@ async fn end_one_that_has_joined(committee: &mut Committee, config: &Config) {
     let said = String::from_utf8(status().stdout).unwrap();
     assert!(said.contains("waits for 3 of 3 peers"), "{said}");
     (0..3).for_each(|index| committee.run(index));
+}
+
+/// The last validator's configuration names the identity of a stranger, and that of another member: it is not taken for one that has
+/// left, and keeps its keys.
+async fn mistake_the_identity(committee: &mut Committee, config: &Config) {
+    let (stranger, passphrase) = (
+        committee.path("stranger.json"),
+        committee.path("passphrase"),
+    );
+    let made = quorate(&["keys", "new", "--scrypt-log2", "10"])
+        .args(["--out".as_ref(), stranger.as_os_str()])
+        .args(["--passphrase-file".as_ref(), passphrase.as_os_str()])
+        .output();
+    assert!(made.as_ref().unwrap().status.success(), "{made:?}");
+    let keys = || {
+        let files = std::fs::read_dir(config.data_dir.join("keys")).unwrap();
+        BTreeSet::from_iter(files.map(|file| file.unwrap().file_name()))
+    };
+    let before = keys();
+    for identity_keystore in [stranger, committee.path("validator-0/identity.json")] {
+        let wrong = Config {
+            identity_keystore,
+            ..config.clone()
+        };
+        std::fs::write(committee.config(3), wrong.to_toml()).unwrap();
+        std::fs::remove_file(committee.path("validator-3/log.txt")).unwrap();
+        committee.run_with(3, &["--stand-by"]);
+        let said = || committee.log(3);
+        let has_decided = async || {
+            ["standing by", "cannot start"]
+                .iter()
+                .any(|it| said().contains(it))
+        };
+        until("its word", said, has_decided).await;
+        assert_eq!(keys(), before, "{}", said());
+        assert!(said().contains("correct `identity_keystore`"), "{}", said());
+        assert_eq!(ended(committee.take(3)).await, Some(9));
+        let (said, faults) = doctor(committee);
+        assert!(said.contains("correct `identity_keystore`"), "{said}");
+        assert!(faults.contains(&"data".into()), "{said}");
+    }
+    std::fs::write(committee.config(3), config.to_toml()).unwrap();
 }
 
 /// Requires lines among the last validator's metrics.
@@ -286,6 +329,7 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     let (said, faults) = doctor(&committee);
     assert_eq!(faults, ["data"], "{said}");
     std::fs::remove_file(rival).unwrap();
+    mistake_the_identity(&mut committee, &config).await;
     for part in ["log", "tables.redb", "store-id"] {
         std::fs::rename(config.data_dir.join(part), committee.path(part)).unwrap();
     }

@@ -9,7 +9,9 @@ use quorate_ledger::LedgerError;
 use quorate_store::disk::DiskError;
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
-use quorate_types::{ChainId, CodecError, GenesisError, HeaderHash, Height, RulesNumber};
+use quorate_types::{
+    ChainId, CodecError, GenesisError, HeaderHash, Height, IdentityKey, RulesNumber,
+};
 use quorate_validator::{KeyError, LoggedError, ProposalError};
 
 use super::rival::RivalError;
@@ -123,6 +125,18 @@ pub enum NodeError {
         found: ChainId,
         /// The genesis file's.
         own: ChainId,
+    },
+    /// The data directory has the share of a member that sits, and the identity is somebody else's.
+    #[error(
+        "{} is the share of the member {member}, and this validator has another identity: correct `identity_keystore` or \
+         `data_dir` in the configuration",
+        share.display()
+    )]
+    OtherIdentity {
+        /// The share's key store.
+        share: PathBuf,
+        /// Whose it is.
+        member: IdentityKey,
     },
     /// What the data directory says about the present committee does not prove itself.
     #[error(

@@ -11,7 +11,6 @@ use quorate_validator::{Effect, Record};
 
 use super::budget::Held;
 use super::error::NodeError;
-use super::rival;
 use super::shared::{JournalItem, Shared};
 
 /// Most bytes in one group commit: bounds how long those in front wait for those behind them.
@@ -23,17 +22,9 @@ const LOOK: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_millis(10);
 
 /// Runs until the node stops and nothing waits any more. What waits for room on a full disk then was not promised to
-/// anybody. `marked`: the data directory has the mark of a rival who is gone.
-pub(crate) fn run(
-    mut wal: Wal<AnyDisk>,
-    items: &Receiver<JournalItem>,
-    marked: bool,
-    shared: &Arc<Shared>,
-) {
-    let mut group = Group {
-        marked,
-        ..Group::default()
-    };
+/// anybody.
+pub(crate) fn run(mut wal: Wal<AnyDisk>, items: &Receiver<JournalItem>, shared: &Arc<Shared>) {
+    let mut group = Group::default();
     loop {
         match turn(&mut wal, items, &mut group, shared) {
             Ok(true) => {}
@@ -83,8 +74,6 @@ struct Group {
     /// Whether something waits for the sync.
     awaited: bool,
     since: Option<Instant>,
-    /// Whether a rival's mark waits for the record that takes its place.
-    marked: bool,
 }
 
 impl Group {
@@ -136,13 +125,6 @@ impl Group {
         for (record, then, room, position) in self.records.drain(..) {
             if let Record::Block(block) = &record {
                 shared.blocks.insert(block, position);
-            }
-            // A rival who was found meanwhile has a mark of its own.
-            if matches!(record, Record::Lost)
-                && std::mem::take(&mut self.marked)
-                && !shared.rival.is_found()
-            {
-                rival::unmark(&shared.data_dir)?;
             }
             shared.perform(then);
             drop(room);

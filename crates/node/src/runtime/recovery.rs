@@ -12,7 +12,7 @@ use quorate_store::tables::Tables;
 use quorate_store::wal::{Position, RecordRef, Wal};
 use quorate_sync::Term;
 use quorate_types::{Block, Genesis, Round};
-use quorate_validator::{Effect, Input, Logged, Resume, Validator};
+use quorate_validator::{Effect, Input, Logged, Record, Resume, Validator};
 
 use super::archive::{Archive, Restored};
 use super::error::NodeError;
@@ -50,6 +50,14 @@ pub(crate) fn ledger(
         ledger.refound(committee);
     }
     Ok(ledger)
+}
+
+/// Puts into the log that blocks may have left which it lacks. The operator says so once, and a later start could not tell: this one
+/// fails unless the log knows.
+pub(crate) fn note_loss(wal: &mut Wal<AnyDisk>) -> Result<(), NodeError> {
+    wal.append(Record::Lost.kind(), &Record::Lost.payload())?;
+    wal.flush()?;
+    Ok(())
 }
 
 /// Replays the log.

@@ -48,7 +48,7 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
         let says = "there is none: a newcomer enrols for one with --stand-by, a member that has lost its own with --lost-disk";
         found.push(Finding::warn("share", says));
     }
-    let has_left = !awaits_share && has_left(config, &known);
+    let has_left = !awaits_share && share::has_left(config);
     let mut read = |about, path: &Path| {
         let keystore = Keystore::read(path);
         let told = keystore.map_err(|error| found.push(Finding::fail(about, error.to_string())));
@@ -109,19 +109,6 @@ fn awaits_share(config: &Config, known: &Known) -> bool {
         None => config.enrol_at.is_some(),
     };
     enrols && share::is_missing(config)
-}
-
-/// Whether a later committee does without this validator, whose share is erased.
-fn has_left(config: &Config, known: &Known) -> bool {
-    let (Some((genesis, committee)), Ok(identity)) =
-        (&known.chain, Keystore::read(&config.identity_keystore))
-    else {
-        return false;
-    };
-    let is_outside =
-        matches!(identity.public(), PublicKey::Identity(own) if committee.index_of(&own).is_none());
-    let is_erased = config.share_keystore.exists() && share::is_missing(config);
-    committee.epoch() > genesis.epoch && is_outside && is_erased
 }
 
 /// The key stores that can be read.

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_node::NodeError;
+use quorate_node::{Node, NodeError, StartOptions};
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_rpc::{ErrorReason, reason_of, retry_after_of};
 use quorate_store::disk::MemoryDisk;
@@ -153,6 +153,38 @@ async fn full_tables_hold_back_signatures_as_well_until_there_is_room() {
     let again = committee.start_on_disks(0, log, tables).await;
     members.push(again.unwrap());
     stop_all(members).await;
+}
+
+/// The operator says it once, and a restored copy looks whole.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_validator_that_is_told_of_a_loss_does_not_run_before_its_log_knows() {
+    let committee = Committee::new(62);
+    let log = MemoryDisk::new();
+    let start = |log: &MemoryDisk, lost_disk| {
+        let how = StartOptions {
+            lost_disk,
+            ..StartOptions::default()
+        };
+        let (config, secrets) = (committee.config(0), committee.secrets(0));
+        Box::pin(Node::start_on(config, secrets, log.clone(), None, how))
+    };
+    start(&log, false).await.unwrap().shutdown().await.unwrap();
+
+    log.set_capacity(Some(bytes(&log)));
+    let refused = start(&log, true).await.err().expect("there is no room");
+    assert!(refused.passes(), "{refused:?}");
+    log.set_capacity(None);
+
+    let node = start(&log, true).await.unwrap();
+    let mut crashed = log.copy();
+    crashed.crash(1);
+    node.shutdown().await.unwrap();
+    let again = Seat::new(start(&crashed, false).await.unwrap());
+    until("it asks all three others", || async {
+        again.status().await.waits_for.contains("3 of 3 peers")
+    })
+    .await;
+    again.node.shutdown().await.unwrap();
 }
 
 /// Stops a validator, which must not take longer than that.

@@ -188,9 +188,8 @@ async fn the_mark_of_a_rival_stays_until_the_log_has_taken_its_place() {
     std::fs::write(&mark, format!("{round}\n")).unwrap();
 
     log.set_capacity(Some(bytes(&log)));
-    let node = start(Some(round)).await.unwrap();
-    until("the log waits for room", || async { node.disk_full() }).await;
-    node.shutdown().await.unwrap();
+    let full = start(Some(round)).await.err().expect("there is no room");
+    assert!(full.passes(), "{full:?}");
     log.set_capacity(None);
     let refused = start(None).await.err();
     assert!(
@@ -199,7 +198,7 @@ async fn the_mark_of_a_rival_stays_until_the_log_has_taken_its_place() {
     );
 
     let node = start(Some(round)).await.unwrap();
-    until("the mark goes", || async { !mark.exists() }).await;
+    assert!(!mark.exists());
     node.shutdown().await.unwrap();
     start(None).await.unwrap().shutdown().await.unwrap();
 }
