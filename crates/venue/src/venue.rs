@@ -253,6 +253,15 @@ fn over(
     if cancel.is_some_and(|last| order.nonce < last.below_nonce) {
         return Some(RejectCode::OrderCancelled);
     }
-    let life = market.instrument(order.instrument).map(|of| of.life);
-    (life > Some(quorate_settlement::Life::Trading)).then_some(RejectCode::InstrumentExpired)
+    let instrument = market.instrument(order.instrument)?;
+    if instrument.life > quorate_settlement::Life::Trading {
+        return Some(RejectCode::InstrumentExpired);
+    }
+    // The same goes for a line that is revoked: it serves on for the fills that are under way.
+    let line = market.budget(&quorate_settlement::BudgetKey {
+        account: order.account,
+        venue,
+        feed: instrument.feed,
+    });
+    line?.ends.map(|_| RejectCode::BudgetExceeded)
 }

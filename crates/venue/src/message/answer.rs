@@ -447,6 +447,9 @@ pub struct LineShown {
     pub granted_atoms: String,
     /// The least that is left of that in any scenario, with all trades that are on their way.
     pub left_atoms: String,
+    /// The round in which it ends, if it is revoked. No order is taken on it meanwhile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ends_round: Option<u64>,
 }
 
 /// The lines that an account granted a venue.
@@ -463,6 +466,7 @@ pub fn lines(market: &Market, account: AccountId, venue: AccountId) -> Vec<LineS
             feed: feed.0,
             granted_atoms: line.granted.to_string(),
             left_atoms: line.left.iter().min().copied().unwrap_or(0).to_string(),
+            ends_round: line.ends.map(|ends| ends.0),
         })
     });
     lines.collect()

@@ -50,6 +50,9 @@ impl Venue {
         let id = signed.order.id();
         self.check(&id, signed)?;
         let order = &signed.order;
+        if manner == Manner::PostOnly {
+            self.close_beyond_band(order);
+        }
         let book = self.state.books.get(&order.instrument);
         let meets = book.is_some_and(|book| {
             let first = book.first_against(order.is_buy, order.limit_price);

@@ -1,7 +1,8 @@
 //! Precise answers to orders that cannot be.
 
 use quorate_settlement::{Body, Expiry, Order};
-use quorate_types::{ChainId, InstrumentId, RejectCode, ShardId};
+use quorate_types::{ChainId, FeedId, InstrumentId, RejectCode, ShardId};
+use quorate_venue::message::lines;
 use quorate_venue::{Manner, Refusal, Why};
 
 use super::world::{ADA, BOB, NOW_MS, ONE, VENUE, World};
@@ -76,6 +77,50 @@ fn an_order_comes_once_and_a_post_only_order_never_trades_at_once() {
     assert_eq!(with_oneself.why, Some(Why::Refused(RejectCode::SelfTrade)));
     assert_eq!(world.venue.cancel(world.id(ADA), own.order), Ok(1));
     assert_eq!(world.venue.state().open_orders(), 0);
+}
+
+#[test]
+fn a_bid_beyond_the_band_keeps_no_ask_out() {
+    let mut world = World::new();
+    let bids = [20_000, 19_000, 1_999].map(|price| world.place(ADA, 1, price, Manner::Limit));
+    let [first, second, _] = bids.map(|bid| bid.unwrap().order);
+    let ask = world.place(BOB, -1, 2_001, Manner::PostOnly).unwrap();
+    assert_eq!((ask.filled, ask.resting), (0, 1));
+    let closed = world.effects().closed;
+    let beyond = Why::Refused(RejectCode::PriceBand);
+    let closed: Vec<_> = closed.iter().map(|of| (of.order, of.why)).collect();
+    assert_eq!(closed, [(first, beyond), (second, beyond)]);
+    let crossed = world.place(BOB, -1, 1_999, Manner::PostOnly);
+    assert_eq!(crossed, Err(Refusal::WouldTrade { price: 1_999 * ONE }));
+}
+
+#[test]
+fn nothing_is_matched_on_a_line_that_is_revoked() {
+    let mut world = World::new();
+    let bid = world.place(ADA, 1, 1_999, Manner::Limit).unwrap();
+    world.place(BOB, 1, 1_998, Manner::Limit).unwrap();
+    let (account, venue) = (world.id(ADA), world.id(VENUE));
+    let line = |world: &World| lines(world.venue.market().unwrap(), account, venue).remove(0);
+    let feed = FeedId(line(&world).feed);
+    assert_eq!(line(&world).ends_round, None);
+    world
+        .ask(&[ADA], Body::RevokeBudget { venue, feed })
+        .unwrap();
+    world.end_block();
+    world.see();
+    let closed = world.effects().closed;
+    let closed: Vec<_> = closed.iter().map(|of| (of.order, of.why)).collect();
+    assert_eq!(
+        closed,
+        [(bid.order, Why::Refused(RejectCode::BudgetExceeded))]
+    );
+    let again = world.place(ADA, 1, 1_999, Manner::Limit);
+    assert_eq!(again, Err(Refusal::Market(RejectCode::BudgetExceeded)));
+    assert!(line(&world).ends_round.is_some());
+    assert!(
+        world.venue.has_line(account),
+        "she may log in for her fills"
+    );
 }
 
 #[test]
