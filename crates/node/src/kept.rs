@@ -145,38 +145,44 @@ impl Kept {
     #[inline]
     pub(crate) fn forget_used(
         &self,
-        own: Option<&ThresholdKey>,
+        own: &[ThresholdKey],
         present: Epoch,
     ) -> Result<(), KeystoreError> {
-        let is_own = |key| own.is_some_and(|own| key == PublicKey::Share(*own));
-        let old = list(&self.directory, SHARE).into_iter();
-        let old = old.filter(|(path, key)| started::has_mark(path) && !is_own(*key));
-        let old: Vec<PublicKey> = old.map(|(_, key)| key).collect();
-        self.destroy(SHARE, |key| !old.contains(&key))?;
-        let old = list(&self.directory, ENCRYPTION).into_iter();
-        let old = old.filter(|(path, _)| is_made_by(path, present));
-        let old: Vec<PublicKey> = old.map(|(_, key)| key).collect();
-        self.destroy(ENCRYPTION, |key| !old.contains(&key))
+        self.destroy(SHARE, |path, key| {
+            !started::has_mark(path) || is_needed(path, key, own, present)
+        })?;
+        self.forget_encryption(&[], present)
     }
 
-    /// Destroys all shares but these.
-    pub(crate) fn keep_only_shares(&self, wanted: &[ThresholdKey]) -> Result<(), KeystoreError> {
-        let needed = |key| matches!(key, PublicKey::Share(key) if wanted.contains(&key));
-        self.destroy(SHARE, needed)
-    }
-
-    /// Destroys all encryption keys but these.
-    pub(crate) fn keep_only_encryption(
+    /// Destroys all shares but these, and those that the validator has run with after the present epoch.
+    pub(crate) fn forget_shares(
         &self,
-        wanted: &[EncryptionKey],
+        but: &[ThresholdKey],
+        present: Epoch,
     ) -> Result<(), KeystoreError> {
-        let needed = |key| matches!(key, PublicKey::Encryption(key) if wanted.contains(&key));
-        self.destroy(ENCRYPTION, needed)
+        self.destroy(SHARE, |path, key| is_needed(path, key, but, present))
     }
 
-    fn destroy(&self, kind: &str, needed: impl Fn(PublicKey) -> bool) -> Result<(), KeystoreError> {
+    /// Destroys the encryption keys that were made for epochs up to the present one, but these. Who stands by, or runs on an old copy of
+    /// its store, knows no later committee, and may have enrolled for any.
+    pub(crate) fn forget_encryption(
+        &self,
+        but: &[EncryptionKey],
+        present: Epoch,
+    ) -> Result<(), KeystoreError> {
+        self.destroy(ENCRYPTION, |path, key| {
+            matches!(key, PublicKey::Encryption(key) if but.contains(&key))
+                || !is_made_by(path, present)
+        })
+    }
+
+    fn destroy(
+        &self,
+        kind: &str,
+        needed: impl Fn(&Path, PublicKey) -> bool,
+    ) -> Result<(), KeystoreError> {
         for (path, key) in list(&self.directory, kind) {
-            if !needed(key) {
+            if !needed(&path, key) {
                 keystore::erase(&path)?;
                 fs::remove_file(&path).map_err(|source| failed(&path, source))?;
                 started::forget(&path);
@@ -264,6 +270,12 @@ fn list(directory: &Path, kind: &str) -> Vec<(PathBuf, PublicKey)> {
         (!keystore.is_erased(&path)).then(|| (path, keystore.public()))
     });
     stores.collect()
+}
+
+/// Whether a share is one of these, or of a term after the present one.
+fn is_needed(path: &Path, key: PublicKey, wanted: &[ThresholdKey], present: Epoch) -> bool {
+    matches!(key, PublicKey::Share(key) if wanted.contains(&key))
+        || started::has_run_after(path, present)
 }
 
 /// Whether an encryption key was made for this epoch or an earlier one, by the name of its key store.

@@ -21,6 +21,7 @@ mod error;
 mod evidence;
 mod execution;
 mod fetches;
+mod forgetting;
 mod founding;
 mod inbox;
 mod journal;
@@ -66,9 +67,7 @@ use quorate_ledger::{Admission, AdmissionLimits};
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_store::disk::{AnyDisk, MemoryDisk, OsDisk};
 use quorate_sync::{Root, Trust};
-use quorate_types::{
-    Committee, Genesis, IdentityKey, Round, RulesNumber, Timestamp, ValidatorIndex,
-};
+use quorate_types::{Committee, Genesis, Round, RulesNumber, Timestamp, ValidatorIndex};
 use quorate_validator::{BlsCryptography, Cryptography, KeyError, Pool, PoolLimits};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
@@ -84,8 +83,9 @@ pub(crate) use term::present;
 use crate::api::Head;
 use crate::metrics::{Metrics, gauge};
 use crate::net::PeerTls;
+use crate::open_files;
+use crate::started::{self, Runner};
 use crate::tasks;
-use crate::{open_files, started};
 use archive::Archive;
 use blocks::BlockIndex;
 use evidence::EvidenceFile;
@@ -236,13 +236,17 @@ impl Node {
         {
             (committee, term) = (found.committee.clone(), Some(found));
         }
-        require_own_shares(&config, &committee, &own)?;
+        forgetting::require_own_shares(&config, &committee, &own)?;
         let mut config = config;
         // Where the members of a later committee are, of which the configuration may know none.
         complete_peers(&mut config, &committee);
         let kept = seats::kept(&config, &secrets);
         if let (Some(kept), Some(_), None) = (&kept, &term, committee.index_of(&own)) {
-            seats::forget_old_shares(&config, &committee, kept, None)?;
+            let runner = Runner {
+                committee: &committee,
+                identity: &own,
+            };
+            forgetting::forget_old_shares(&config, runner, kept, None)?;
         }
         let waits = how.stand_by || how.lost_disk;
         let mut may_sit = seats::may_sit(&committee, kept.as_ref(), &secrets);
@@ -258,7 +262,11 @@ impl Node {
                 let term = term.ok_or(KeyError::NotMember)?;
                 term::see_off(&config, &genesis, &term, &secrets).await?;
                 if how.marked {
-                    started::release(&config.share_keystore);
+                    let runner = Runner {
+                        committee: &committee,
+                        identity: &own,
+                    };
+                    started::release(&config.share_keystore, runner);
                 }
                 let epoch = committee.epoch();
                 return Err(NodeError::Left { epoch });
@@ -278,6 +286,10 @@ impl Node {
         if how.marked && term.is_none() {
             started::check(&config, how.lost_disk)?;
         }
+        let lost_disk = match how.marked {
+            true => started::keep_loss(&config, how.lost_disk)?,
+            false => how.lost_disk,
+        };
         listen::tell_strangers(&config, &committee);
         let known = config.peers.iter().map(|peer| peer.identity);
         let tls = PeerTls::new(&committee, me, &secrets.identity)?.with_guests(known)?;
@@ -309,7 +321,7 @@ impl Node {
         let (tables, wal) = (&opened.tables, &mut opened.wal);
         let of = term.as_ref();
         // Whoever has run with this share, and not from this store, may have said what it does not know. So has a rival.
-        let told_lost = how.lost_disk || had_rival;
+        let told_lost = lost_disk || had_rival;
         let mut begun = term::enter(&committee, of, me, tables, wal, &restored, told_lost || ran)?;
         if let (Begun::Missing, Some(term)) = (begun, of)
             && term::reach(&genesis, &own, term, tables, wal)?
@@ -349,7 +361,11 @@ impl Node {
         }
         // From here on something may leave.
         if how.marked {
-            started::mark(&config, committee.epoch())?;
+            let runner = Runner {
+                committee: &committee,
+                identity: &own,
+            };
+            started::mark(&config, runner)?;
         }
         let floor = Floor::restore(&opened.tables)?;
         let waiting = waiting::read(&opened.tables)?;
@@ -634,30 +650,9 @@ pub fn sitting(
         refusal = started::check(config, false).err().map(NodeError::from);
     }
     if let (None, Some(own)) = (&refusal, crate::kept::identity(config)) {
-        refusal = require_own_shares(config, &committee, &own).err();
+        refusal = forgetting::require_own_shares(config, &committee, &own).err();
     }
     Ok((committee, refusal))
-}
-
-/// Refuses an identity beside the share of another member of a later committee. It would be taken for one that has left, or has lost
-/// its share, and destroy the keys of the data directory.
-#[inline]
-fn require_own_shares(
-    config: &Config,
-    committee: &Committee,
-    own: &IdentityKey,
-) -> Result<(), NodeError> {
-    for share in crate::kept::shares(&config.data_dir) {
-        let key = crate::kept::opens(&share);
-        let mut members = committee.members().iter();
-        if let Some(member) = members.find(|it| Some(it.share_key) == key && it.identity != *own) {
-            return Err(NodeError::OtherIdentity {
-                share,
-                member: member.identity,
-            });
-        }
-    }
-    Ok(())
 }
 
 /// A number that no other process has.

@@ -6,10 +6,11 @@ use std::path::PathBuf;
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use quorate_files::keystore::Keystore;
-use quorate_types::ThresholdKey;
+use quorate_types::{Committee, IdentityKey, ThresholdKey};
 
 use crate::kept::{self, identity, opens};
-use crate::{runtime, started};
+use crate::runtime;
+use crate::started::{self, Runner};
 
 /// Makes `share_keystore` the share of the sitting committee, if that is `next_share_keystore`, one that the validator made
 /// for itself, or the one that it last ran with. Files that cannot be read are left to whoever uses them, and says why.
@@ -22,7 +23,15 @@ pub fn locate(mut config: Config) -> Config {
     let share = found.display();
     if sits {
         tracing::info!(%share, "the committee that sits has this share of the validator, not that of share_keystore");
-        started::release(&config.share_keystore);
+        if let Some((committee, identity)) = &present(&config) {
+            started::release(
+                &config.share_keystore,
+                Runner {
+                    committee,
+                    identity,
+                },
+            );
+        }
     } else {
         tracing::info!(%share, "share_keystore has no share; this one is for a committee that is not known to sit");
     }
@@ -74,8 +83,15 @@ pub fn has_left(config: &Config) -> bool {
 /// The validator's key in the committee that sits, as far as the data directory knows.
 #[inline]
 fn sitting(config: &Config) -> Option<ThresholdKey> {
+    let (committee, own) = present(config)?;
+    let me = committee.index_of(&own)?;
+    Some(committee.members()[me.position()].share_key)
+}
+
+/// That committee, and the validator's identity.
+#[inline]
+fn present(config: &Config) -> Option<(Committee, IdentityKey)> {
     let genesis = genesis_file::read(&config.genesis).ok()?;
     let (committee, _) = runtime::present(&config.data_dir, &genesis).ok()?;
-    let me = committee.index_of(&identity(config)?)?;
-    Some(committee.members()[me.position()].share_key)
+    Some((committee, identity(config)?))
 }

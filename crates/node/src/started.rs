@@ -3,25 +3,68 @@
 //!
 //! Whoever finds the mark and an empty data directory has lost one, and could contradict what it said before. The same share may serve
 //! for several terms, so the mark says which was the last. And as long as it does not say that the share's term is over, the share is
-//! needed.
+//! needed. A configuration may name another validator's share, so the mark also says whose it is.
 
 use std::ffi::OsStr;
+use std::io::ErrorKind;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use quorate_files::config::Config;
 use quorate_files::{Audience, Existing, WriteError, write_file};
-use quorate_types::Epoch;
+use quorate_types::{Committee, Epoch, IdentityKey};
 
 /// What the mark says, to people who wonder about the file.
 const TEXT: &[u8] = b"A validator has run with this share. If its data directory is lost, start it with --lost-disk.\n";
 /// How the line begins that has the epoch. Marks of older programs have none.
 const EPOCH: &str = "epoch ";
+/// How the line begins that has chain and identity. Marks of older programs have none.
+const VALIDATOR: &str = "validator ";
+/// The line that stands there from the operator's word that the disk is lost until the log has it.
+const LOST: &str = "lost";
 /// What it says once the validator goes on with another share, or not at all.
 const OVER: &[u8] =
     b"A validator has run with this share, in a term that is over: the share can be erased.\n";
 /// File in the data directory with the path of the share's key store.
 const SHARE: &str = "share";
+
+/// A validator, and the committee that sits as far as it knows. It need not be a member.
+#[derive(Clone, Copy)]
+pub(crate) struct Runner<'a> {
+    pub(crate) committee: &'a Committee,
+    pub(crate) identity: &'a IdentityKey,
+}
+
+impl Runner<'_> {
+    fn name(self) -> String {
+        format!(
+            "{} {}",
+            self.committee.chain().to_hex(),
+            self.identity.to_hex()
+        )
+    }
+
+    /// Whether a mark names nobody else.
+    fn may_own(self, mark: &str) -> bool {
+        line(mark, VALIDATOR).is_none_or(|name| name == self.name())
+    }
+
+    /// Whether it has run with a share, and only in terms that are over. A mark that cannot be read says no such thing.
+    #[inline]
+    pub(crate) fn has_spent(self, share: &Path) -> bool {
+        let is_over = |mark: &str| epoch_in(mark).is_none_or(|last| last < self.committee.epoch());
+        read(share).is_ok_and(|mark| self.may_own(&mark) && is_over(&mark))
+    }
+
+    /// Whether it is who last ran from a data directory, as far as marks tell.
+    #[inline]
+    pub(crate) fn has_run_from(self, data_dir: &Path) -> bool {
+        last_share(data_dir).is_some_and(|share| match read(&share) {
+            Ok(mark) => self.may_own(&mark),
+            Err(error) => error.kind() == ErrorKind::NotFound,
+        })
+    }
+}
 
 /// Why a validator may not start, or whether it has ever started is not known.
 #[derive(Debug, thiserror::Error)]
@@ -63,20 +106,46 @@ pub(crate) fn check(config: &Config, lost: bool) -> Result<(), StartedError> {
 /// Whether a validator has run with this share in this epoch, or may have.
 #[inline]
 pub(crate) fn has_run(config: &Config, epoch: Epoch) -> bool {
-    let Ok(text) = std::fs::read_to_string(mark_of(&config.share_keystore)) else {
+    let Ok(mark) = read(&config.share_keystore) else {
         return mark_of(&config.share_keystore).exists();
     };
-    let last = text
-        .lines()
-        .find_map(|line| line.strip_prefix(EPOCH)?.parse().ok());
-    last.is_none_or(|last: u64| last >= epoch.0)
+    epoch_in(&mark).is_none_or(|last| last >= epoch)
+}
+
+/// Whether a validator has run with a share after this epoch, or may have: its data directory is an old copy then.
+#[inline]
+pub(crate) fn has_run_after(share: &Path, epoch: Epoch) -> bool {
+    match read(share) {
+        Ok(mark) => epoch_in(&mark).is_some_and(|last| last > epoch),
+        Err(error) => error.kind() != ErrorKind::NotFound,
+    }
+}
+
+/// Whether the disk is lost: by the operator's word now (`told`), or at a start that ended before the log had it. To be called before
+/// the store is opened, which makes an empty directory look used. [`mark`] takes the word away.
+#[inline]
+pub(crate) fn keep_loss(config: &Config, told: bool) -> Result<bool, StartedError> {
+    let path = mark_of(&config.share_keystore);
+    let mark = match read(&config.share_keystore) {
+        Ok(mark) => mark.into_bytes(),
+        Err(error) if error.kind() == ErrorKind::NotFound => TEXT.to_vec(),
+        Err(source) => return Err(WriteError::Io { path, source }.into()),
+    };
+    let lost = format!("{LOST}\n");
+    let is_kept = mark.ends_with(lost.as_bytes());
+    if told && !is_kept {
+        write_changed(&path, &[&mark, lost.as_bytes()].concat())?;
+    }
+    Ok(told || is_kept)
 }
 
 /// Marks that a validator runs with the share. To be called once the log is there and before anything leaves: a start that
 /// failed earlier leaves no mark, so that it can be repeated.
 #[inline]
-pub(crate) fn mark(config: &Config, epoch: Epoch) -> Result<(), StartedError> {
-    let text = [TEXT, format!("{EPOCH}{epoch}\n").as_bytes()].concat();
+pub(crate) fn mark(config: &Config, runner: Runner<'_>) -> Result<(), StartedError> {
+    let (epoch, name) = (runner.committee.epoch(), runner.name());
+    let lines = format!("{EPOCH}{epoch}\n{VALIDATOR}{name}\n");
+    let text = [TEXT, lines.as_bytes()].concat();
     write_changed(&mark_of(&config.share_keystore), &text)?;
     if let Ok(share) = std::fs::canonicalize(&config.share_keystore) {
         write_changed(&config.data_dir.join(SHARE), share.as_os_str().as_bytes())?;
@@ -84,10 +153,10 @@ pub(crate) fn mark(config: &Config, epoch: Epoch) -> Result<(), StartedError> {
     Ok(())
 }
 
-/// Notes that no validator needs the share any more, if one did.
+/// Notes that no validator needs the share any more, if this one did.
 #[inline]
-pub(crate) fn release(share: &Path) {
-    if needed(share).is_none() {
+pub(crate) fn release(share: &Path, runner: Runner<'_>) {
+    if !runner.has_spent(share) {
         return;
     }
     if let Err(error) = write_changed(&mark_of(share), OVER) {
@@ -115,6 +184,19 @@ pub(crate) fn has_mark(share: &Path) -> bool {
     mark_of(share).exists()
 }
 
+fn read(share: &Path) -> std::io::Result<String> {
+    std::fs::read_to_string(mark_of(share))
+}
+
+/// The rest of the line that begins so.
+fn line<'a>(mark: &'a str, beginning: &str) -> Option<&'a str> {
+    mark.lines().find_map(|line| line.strip_prefix(beginning))
+}
+
+fn epoch_in(mark: &str) -> Option<Epoch> {
+    line(mark, EPOCH)?.parse().ok().map(Epoch)
+}
+
 /// Where the share was that the validator last ran with.
 #[inline]
 pub(crate) fn last_share(data_dir: &Path) -> Option<PathBuf> {
@@ -138,62 +220,4 @@ fn mark_of(share: &Path) -> PathBuf {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_empty_directory_is_taken_once_and_then_only_if_it_is_known_to_be_lost() {
-        let directory = tempfile::tempdir().unwrap();
-        let config = Config {
-            data_dir: directory.path().join("data"),
-            share_keystore: directory.path().join("share.json"),
-            ..Config::default()
-        };
-        check(&config, false).unwrap();
-        check(&config, false).expect("a start that failed can be repeated");
-        mark(&config, Epoch(0)).unwrap();
-        let lost = check(&config, false);
-        assert!(
-            matches!(lost, Err(StartedError::DataLost { .. })),
-            "{lost:?}"
-        );
-        check(&config, true).unwrap();
-        let log = config.data_dir.join("log");
-        std::fs::create_dir_all(&log).unwrap();
-        assert!(check(&config, false).is_err(), "still no log");
-        std::fs::write(log.join("0"), b"something").unwrap();
-        check(&config, false).unwrap();
-        assert!(directory.path().join("share.json.started").exists());
-    }
-
-    #[test]
-    fn a_share_is_needed_until_its_term_is_over() {
-        let directory = tempfile::tempdir().unwrap();
-        let config = Config {
-            data_dir: directory.path().to_owned(),
-            share_keystore: directory.path().join("share.json"),
-            ..Config::default()
-        };
-        let share = &config.share_keystore;
-        assert_eq!(needed(share), None);
-        release(share);
-        assert!(!has_run(&config, Epoch(0)), "nobody ran");
-        std::fs::write(share, "a key store").unwrap();
-        mark(&config, Epoch(3)).unwrap();
-        assert!(needed(share).is_some());
-        assert!(has_run(&config, Epoch(3)));
-        assert!(!has_run(&config, Epoch(4)), "the same share, a new term");
-        write_changed(&mark_of(share), TEXT).unwrap();
-        assert!(
-            has_run(&config, Epoch(4)),
-            "an older program does not say when"
-        );
-        let last = last_share(&config.data_dir).unwrap();
-        assert_eq!(last, share.canonicalize().unwrap());
-        release(share);
-        assert_eq!(needed(share), None);
-        assert!(has_run(&config, Epoch(3)));
-        mark(&config, Epoch(4)).unwrap();
-        assert!(needed(share).is_some(), "it runs again");
-    }
-}
+pub(crate) mod tests;

@@ -9,7 +9,9 @@ use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_files::keystore::{Secrets, copy_share};
 use quorate_ledger::Snapshot;
 use quorate_ledger::duties::record::{Ceremony, Progress, Sitter};
-use quorate_ledger::duties::{Case, Owed, case, look_ahead, owed, owed_to_lost, progress};
+use quorate_ledger::duties::{
+    Case, Owed, case, ceremony, look_ahead, owed, owed_to_lost, progress,
+};
 use quorate_types::{
     Consent, Deal, DomainTag, Duty, Encode, EncryptionKey, Epoch, Height, IdentityKey,
     IdentitySignature, Ready, Seats, Timestamp, ValidatorIndex,
@@ -19,13 +21,13 @@ use tokio_util::sync::CancellationToken;
 use super::beacon::BeaconDesk;
 use super::drawn::named;
 use super::error::NodeError;
-use super::seats::{
-    Applicant, address_of, forget_old_shares, opened_by, remember, sequence_after, share_of,
-};
+use super::forgetting::{forget_old_shares, key_in};
+use super::seats::{Applicant, address_of, remember, sequence_after, share_of};
 use super::shared::Shared;
 use crate::kept::Kept;
 use crate::metrics::gauge;
 use crate::random::generator;
+use crate::started::Runner;
 use crate::tasks;
 
 /// Pause between two looks at the state.
@@ -150,9 +152,18 @@ impl Dealer {
         }
         if !self.begun {
             let shared = &self.shared;
-            let opened = opened_by(&state, &shared.committee, &self.identity.public());
-            let own = Some((self.share.public_key(), opened));
-            forget_old_shares(&shared.config, &shared.committee, &self.kept, own)?;
+            let (committee, identity) = (&shared.committee, &self.identity.public());
+            let opener = ceremony(&state).and_then(|(newest, _)| key_in(&newest, identity));
+            let own = Some((self.share.public_key(), opener));
+            forget_old_shares(
+                &shared.config,
+                Runner {
+                    committee,
+                    identity,
+                },
+                &self.kept,
+                own,
+            )?;
             self.begun = true;
         }
         if let Some(story) = self.shared.beacon.as_ref().and_then(BeaconDesk::turn) {
@@ -338,23 +349,18 @@ impl Dealer {
         };
         *self.shared.next_share() = Some(copy_share(&share));
         remember(&self.shared.data_dir, &ceremony.seats)?;
+        let (shares, present) = (
+            [self.share.public_key(), *wanted],
+            self.shared.committee.epoch(),
+        );
+        self.kept.forget_shares(&shares, present)?;
         self.kept
-            .keep_only_shares(&[self.share.public_key(), *wanted])?;
-        self.keep_encryption(ceremony.epoch, seat.encryption_key)?;
+            .forget_encryption(&[seat.encryption_key], present)?;
         Ok(Some(share))
     }
 
-    /// Destroys all encryption keys but this one, and those that were made for an epoch.
-    #[inline]
-    fn keep_encryption(&self, epoch: Epoch, key: EncryptionKey) -> Result<(), NodeError> {
-        let mut needed = self.kept.encryption_keys(epoch);
-        needed.push(key);
-        self.kept.keep_only_encryption(&needed)?;
-        Ok(())
-    }
-
     /// What opened this validator's share may be needed again, should it be away while the next ones are made: until the key is ordered with
-    /// which it enrols for those.
+    /// which it enrols for those. If their ceremony has begun by then, it goes on with the old one.
     #[inline]
     fn forget_what_opened_shares(&mut self, progress: &Progress) -> Result<(), NodeError> {
         let own = self.identity.public();
@@ -364,7 +370,9 @@ impl Dealer {
         if let Some(key) = known
             && self.enrolled != known
         {
-            self.keep_encryption(progress.epoch, key)?;
+            let running = progress.ceremony.as_ref().and_then(|it| key_in(it, &own));
+            let (needed, present) = ([key, running.unwrap_or(key)], self.shared.committee.epoch());
+            self.kept.forget_encryption(&needed, present)?;
             self.enrolled = known;
         }
         Ok(())

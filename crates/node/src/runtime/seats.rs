@@ -12,14 +12,14 @@ use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_dkg::DEALING_BYTES_MAX;
 use quorate_files::address::check_reachable;
 use quorate_files::config::{Config, Peer};
-use quorate_files::keystore::{self, Keystore, KeystoreError, PublicKey, Secrets};
+use quorate_files::keystore::{KeystoreError, Secrets};
 use quorate_files::{Audience, Existing, WriteError, write_file};
 use quorate_ledger::duties::record::{Ceremony, Enrolled, Seat, piece};
 use quorate_ledger::duties::{Case, ceremony};
 use quorate_rpc::peer::v1::GetPieceRequest;
 use quorate_types::{
-    ChainId, Committee, Deal, DomainTag, Duty, EncryptionKey, Enrol, Epoch, IdentityKey,
-    IdentitySignature, ThresholdKey, ValidatorIndex,
+    ChainId, Committee, Deal, DomainTag, Duty, Enrol, Epoch, IdentityKey, IdentitySignature,
+    ValidatorIndex,
 };
 use rand_core::CryptoRng;
 
@@ -30,7 +30,6 @@ use super::{listen, term};
 use crate::kept::Kept;
 use crate::net::PeerTls;
 use crate::random::generator;
-use crate::started;
 
 /// File in the data directory with the addresses that members enrolled with.
 const ADDRESSES: &str = "addresses";
@@ -323,79 +322,13 @@ pub(super) fn remember(data_dir: &Path, seats: &[Seat]) -> Result<(), KeystoreEr
 }
 
 /// Whether a committee got its shares by a ceremony on the log, as far as this validator has seen it.
-fn came_by_itself(data_dir: &Path, committee: &Committee) -> bool {
+pub(super) fn came_by_itself(data_dir: &Path, committee: &Committee) -> bool {
     let known = std::fs::read_to_string(data_dir.join(ADDRESSES)).unwrap_or_default();
     let known = known.lines().filter_map(|line| line.split_once(' '));
     let members = committee.members().iter();
     known
         .map(|(identity, _)| identity.to_owned())
         .eq(members.map(|member| member.identity.to_hex()))
-}
-
-/// What opened a member's share, if the committee has it from a ceremony on the log.
-#[inline]
-pub(super) fn opened_by(
-    pieces: &dyn quorate_ledger::duties::Pieces,
-    committee: &Committee,
-    own: &IdentityKey,
-) -> Option<EncryptionKey> {
-    let (ceremony, _) = ceremony(pieces).filter(|(it, _)| it.epoch == committee.epoch())?;
-    let mut seats = ceremony.seats.iter();
-    let seat = seats.find(|seat| seat.identity == *own)?;
-    Some(seat.encryption_key)
-}
-
-/// A committee sits that does without this validator, or with a new share of it: the shares that it ran with before are of no use, and
-/// dangerous, also the operator's. Unless the committee changed by hand: then operators erase what they made. `own` is the present share,
-/// with what opened it.
-#[inline]
-pub(crate) fn forget_old_shares(
-    config: &Config,
-    committee: &Committee,
-    kept: &Kept,
-    own: Option<(ThresholdKey, Option<EncryptionKey>)>,
-) -> Result<(), KeystoreError> {
-    let (own, opened) = own.unzip();
-    kept.keep_only_shares(own.as_slice())?;
-    kept.founding()
-        .forget_used(own.as_ref(), committee.epoch())?;
-    // What opened those is of no more use either.
-    let next = Epoch(committee.epoch().0.saturating_add(1));
-    let mut needed = kept.encryption_keys(next);
-    needed.extend(opened.flatten());
-    kept.keep_only_encryption(&needed)?;
-    let Ok(named) = config.read_again() else {
-        return Ok(());
-    };
-    if !came_by_itself(&config.data_dir, committee) {
-        return Ok(());
-    }
-    let shares = [Some(named.share_keystore), named.next_share_keystore];
-    for path in shares.into_iter().flatten() {
-        if !started::has_mark(&path) || !is_old(&path, own) {
-            continue;
-        }
-        match keystore::erase(&path) {
-            Ok(true) => tracing::info!(share = %path.display(), "the old share is erased"),
-            Ok(false) => {}
-            Err(KeystoreError::NotErasable { .. }) => tracing::warn!(
-                share = %path.display(),
-                "the old share has no sealing key to destroy: delete the file, and every copy of it"
-            ),
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
-}
-
-/// Whether a key store has a share, and not this one.
-#[inline]
-fn is_old(path: &Path, own: Option<ThresholdKey>) -> bool {
-    let keystore = Keystore::read(path);
-    keystore.is_ok_and(|keystore| match keystore.public() {
-        PublicKey::Share(key) => Some(key) != own && !keystore.is_erased(path),
-        _ => false,
-    })
 }
 
 /// Adds the members of a committee that the configuration does not know, at the addresses that they enrolled with.

@@ -4,13 +4,13 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use quorate_files::config::Config;
 use quorate_files::keystore::Secrets;
-use quorate_node::{Node, NodeError};
+use quorate_node::{Node, NodeError, StartOptions};
 use quorate_store::disk::DiskError;
 use quorate_types::ValidatorIndex;
 use quorate_validator::KeyError;
 use tokio::net::TcpListener;
 
-use super::committee::Committee;
+use super::committee::{Committee, Seat, until};
 
 async fn refusal(config: Config, secrets: Secrets) -> NodeError {
     let started = Node::start(config, secrets).await;
@@ -65,6 +65,41 @@ async fn a_port_in_use_is_named_and_nothing_is_made() {
         assert_eq!(error.kind(), std::io::ErrorKind::AddrInUse);
         assert!(!committee.data_dir(0).exists());
     }
+}
+
+/// The operator says it once, and the start may end before the log has it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_loss_counts_also_if_the_start_that_was_told_of_it_fails() {
+    let committee = Committee::new(63);
+    let mut config = committee.config(0);
+    config.share_keystore = committee.directory.path().join("share.json");
+    let start = |config: &Config, lost_disk| {
+        let how = StartOptions {
+            marked: true,
+            lost_disk,
+            ..StartOptions::default()
+        };
+        Node::start_how(config.clone(), committee.secrets(0), how)
+    };
+    let asks = async |peers: &str| {
+        let seat = Seat::new(start(&config, false).await.unwrap());
+        until(peers, || async {
+            seat.status().await.waits_for.contains(peers)
+        })
+        .await;
+        seat.node.shutdown().await.unwrap();
+    };
+    asks("2 of 3 peers").await;
+    let taken = TcpListener::bind(config.listen.peer).await.unwrap();
+    let failed = start(&config, true).await.err();
+    assert!(
+        matches!(failed, Some(NodeError::Listen { .. })),
+        "{failed:?}"
+    );
+    drop(taken);
+    asks("3 of 3 peers").await;
+    let mark = std::fs::read_to_string(committee.directory.path().join("share.json.started"));
+    assert!(!mark.unwrap().ends_with("lost\n"), "the log has it now");
 }
 
 #[tokio::test]

@@ -1,0 +1,94 @@
+//! Which keys a validator destroys when a term is over. That cannot be undone, and its configuration may name anybody's files: a key goes
+//! only if it is this validator's, and of a term before the one that it knows.
+
+use std::path::Path;
+
+use quorate_files::config::Config;
+use quorate_files::keystore::{self, KeystoreError};
+use quorate_ledger::duties::record::Ceremony;
+use quorate_types::{Committee, EncryptionKey, IdentityKey, ThresholdKey};
+
+use super::error::NodeError;
+use super::seats::came_by_itself;
+use crate::kept::{self, Kept};
+use crate::started::Runner;
+
+/// Refuses an identity beside the share of another member of a later committee. It would be taken for one that has left, or has lost
+/// its share, and destroy the keys of the data directory.
+#[inline]
+pub(super) fn require_own_shares(
+    config: &Config,
+    committee: &Committee,
+    own: &IdentityKey,
+) -> Result<(), NodeError> {
+    for share in kept::shares(&config.data_dir) {
+        let key = kept::opens(&share);
+        let mut members = committee.members().iter();
+        if let Some(member) = members.find(|it| Some(it.share_key) == key && it.identity != *own) {
+            return Err(NodeError::OtherIdentity {
+                share,
+                member: member.identity,
+            });
+        }
+    }
+    Ok(())
+}
+
+/// What a validator's share of a ceremony is encrypted to. For one that was away that is a key of an earlier epoch.
+#[inline]
+pub(super) fn key_in(ceremony: &Ceremony, own: &IdentityKey) -> Option<EncryptionKey> {
+    let seat = ceremony.seats.iter().find(|seat| seat.identity == *own)?;
+    Some(seat.encryption_key)
+}
+
+/// A committee sits that does without this validator, or with a new share of it: the shares that it ran with before are of no use, and
+/// dangerous, also the operator's. Unless the committee changed by hand: then operators erase what they made. `own` is the present share,
+/// with the validator's key in the newest ceremony.
+#[inline]
+pub(super) fn forget_old_shares(
+    config: &Config,
+    runner: Runner<'_>,
+    kept: &Kept,
+    own: Option<(ThresholdKey, Option<EncryptionKey>)>,
+) -> Result<(), KeystoreError> {
+    // Only who has been here can have left.
+    if own.is_none() && !runner.has_run_from(&config.data_dir) {
+        return Ok(());
+    }
+    let ((own, opener), present) = (own.unzip(), runner.committee.epoch());
+    kept.forget_shares(own.as_slice(), present)?;
+    kept.founding().forget_used(own.as_slice(), present)?;
+    // What opened those is of no more use either.
+    kept.forget_encryption(opener.flatten().as_slice(), present)?;
+    let Ok(named) = config.read_again() else {
+        return Ok(());
+    };
+    if !came_by_itself(&config.data_dir, runner.committee) {
+        return Ok(());
+    }
+    let shares = [Some(named.share_keystore), named.next_share_keystore];
+    for path in shares.into_iter().flatten() {
+        let is_another = kept::opens(&path).is_some_and(|key| Some(key) != own);
+        if is_another && runner.has_spent(&path) {
+            erase(&path)?;
+        }
+    }
+    Ok(())
+}
+
+/// Erases a share that an operator has made, if it is of a kind that can be.
+fn erase(path: &Path) -> Result<(), KeystoreError> {
+    match keystore::erase(path) {
+        Ok(true) => tracing::info!(share = %path.display(), "the old share is erased"),
+        Ok(false) => {}
+        Err(KeystoreError::NotErasable { .. }) => tracing::warn!(
+            share = %path.display(),
+            "the old share has no sealing key to destroy: delete the file, and every copy of it"
+        ),
+        Err(error) => return Err(error),
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

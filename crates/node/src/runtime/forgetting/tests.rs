@@ -1,0 +1,131 @@
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use quorate_crypto::IdentitySecret;
+use quorate_crypto::dealer::deal;
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_types::Epoch;
+use tempfile::TempDir;
+
+use super::*;
+use crate::random::generator;
+use crate::started::mark;
+use crate::started::tests::{ada, bo, committee};
+
+/// A validator's files. Ada has run there in epoch 4, with a share that she has made; the one of the configuration is not there yet.
+struct Home {
+    _directory: TempDir,
+    config: Config,
+    kept: Kept,
+    share: PathBuf,
+}
+
+impl Home {
+    fn new() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let config = Config {
+            data_dir: directory.path().to_owned(),
+            identity_keystore: directory.path().join("identity.json"),
+            share_keystore: directory.path().join("share.json"),
+            ..Config::default()
+        };
+        let (identity, path) = (
+            IdentitySecret::from_bytes(&[1; 32]),
+            &config.identity_keystore,
+        );
+        let sealed = Keystore::seal_identity(&identity, &passphrase(), cheap(), &mut generator());
+        sealed.write_new(path).unwrap();
+        let kept = Kept::new(&config, Arc::new(passphrase()));
+        let share = &deal(4, 3, &mut generator()).secrets[0];
+        let share = kept.keep_share(share, &mut generator()).unwrap();
+        let running = Config {
+            share_keystore: share.clone(),
+            ..config.clone()
+        };
+        mark(&running, ada(&committee(4))).unwrap();
+        Self {
+            _directory: directory,
+            config,
+            kept,
+            share,
+        }
+    }
+
+    /// Starts as somebody whom a committee does without, which has come by itself.
+    fn leave(&self, runner: Runner<'_>) {
+        let members = runner.committee.members().iter();
+        let lines = members.map(|member| format!("{} there:1\n", member.identity.to_hex()));
+        let addresses = self.config.data_dir.join("addresses");
+        std::fs::write(addresses, lines.collect::<String>()).unwrap();
+        forget_old_shares(&self.config, runner, &self.kept, None).unwrap();
+    }
+
+    fn enrol(&self, epoch: u64) -> EncryptionKey {
+        let secret = self.kept.new_encryption(Epoch(epoch), &mut generator());
+        secret.unwrap().public()
+    }
+}
+
+fn passphrase() -> Passphrase {
+    Passphrase::new("of a test")
+}
+
+fn cheap() -> ScryptCost {
+    ScryptCost::new(10).unwrap()
+}
+
+#[test]
+fn who_has_left_keeps_what_it_has_enrolled_with_since() {
+    let home = Home::new();
+    let keys = [4, 5, 6, 9].map(|epoch| home.enrol(epoch));
+    home.leave(ada(&committee(5)));
+    assert!(!home.share.exists());
+    let kept = keys.map(|key| home.kept.has_encryption(&key));
+    assert_eq!(kept, [false, false, true, true]);
+}
+
+#[test]
+fn an_old_copy_of_the_store_destroys_no_later_share() {
+    let home = Home::new();
+    home.leave(ada(&committee(3)));
+    assert!(kept::opens(&home.share).is_some());
+}
+
+#[test]
+fn another_identity_destroys_nothing() {
+    let home = Home::new();
+    let opener = home.enrol(5);
+    home.leave(bo(&committee(5)));
+    assert!(kept::opens(&home.share).is_some());
+    assert!(home.kept.has_encryption(&opener));
+
+    // Neither where a newcomer has not run yet.
+    std::fs::remove_file(home.config.data_dir.join("share")).unwrap();
+    home.leave(bo(&committee(5)));
+    assert!(home.kept.has_encryption(&opener));
+}
+
+#[test]
+fn a_share_that_the_configuration_names_is_erased_by_its_own_validator_alone() {
+    let home = Home::new();
+    let (share, path) = (
+        &deal(4, 3, &mut generator()).secrets[0],
+        &home.config.share_keystore,
+    );
+    Keystore::create_erasable_share(share, path, &passphrase(), cheap(), &mut generator()).unwrap();
+    let elsewhere = tempfile::tempdir().unwrap();
+    let owner = Config {
+        data_dir: elsewhere.path().to_owned(),
+        ..home.config.clone()
+    };
+    let (first, later) = (committee(0), committee(7));
+    for (runner, stays) in [
+        (bo(&first), true),
+        (ada(&later), true),
+        (ada(&first), false),
+    ] {
+        mark(&owner, runner).unwrap();
+        home.leave(ada(&committee(5)));
+        assert_eq!(kept::opens(path).is_some(), stays);
+    }
+}
