@@ -28,7 +28,7 @@ pub(crate) enum MarginCommand {
         #[command(flatten)]
         line: Box<MarginLineArgs>,
     },
-    /// Takes a venue's line of credit back. What was matched before has time to arrive.
+    /// Takes a venue's line of credit back. It serves on for the market's `unbonding_rounds`, so that what was matched arrives.
     Revoke(Box<MarginLineArgs>),
 }
 

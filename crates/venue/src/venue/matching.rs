@@ -4,6 +4,7 @@ use quorate_settlement::{Fill, Order};
 use quorate_types::{Hash32, RejectCode};
 
 use super::Venue;
+use super::orders::passes;
 use crate::copy::{self, Refused};
 use crate::record::Record;
 use crate::refusal::Why;
@@ -49,31 +50,42 @@ impl Venue {
                 Err(refused) if self.is_makers_fault(&against.signed.order, &refused) => {
                     self.close(maker, Why::Refused(refused.code));
                 }
-                Err(refused) => return Some(refused.code),
+                // At such a price both sides fail.
+                Err(refused) => match self.first_unfillable(&Order { lots, ..*order }) {
+                    Some((maker, code)) => self.close(maker, Why::Refused(code)),
+                    None => return Some(refused.code),
+                },
             }
         }
     }
 
-    /// Closes the orders that this one meets and could not trade with, for they are beyond the band. One that rests at any price
-    /// would otherwise keep out all that must not trade.
-    pub(super) fn close_beyond_band(&mut self, order: &Order) {
-        while let Some(maker) = self.first_beyond_band(order) {
-            self.close(maker, Why::Refused(RejectCode::PriceBand));
+    /// Closes the orders that this one meets and nobody could trade with. One that rests at any price would otherwise keep out all
+    /// that must not trade.
+    pub(super) fn close_unfillable(&mut self, order: &Order) {
+        while let Some((maker, code)) = self.first_unfillable(order) {
+            self.close(maker, Why::Refused(code));
         }
     }
 
-    fn first_beyond_band(&mut self, order: &Order) -> Option<Hash32> {
+    /// The first order that this one meets, if it offers more than the mark and the market would refuse it whoever stood against it.
+    fn first_unfillable(&mut self, order: &Order) -> Option<(Hash32, RejectCode)> {
         let book = self.state.books.get(&order.instrument)?;
         let maker = book.first_against(order.is_buy, order.limit_price)?;
-        let signed = self.state.orders.get(&maker)?.signed;
-        let tried = self
+        let resting = *self.state.orders.get(&maker)?;
+        let (lots, price) = (
+            resting.left.min(order.lots),
+            resting.signed.order.limit_price,
+        );
+        let code = self
             .copy
             .as_mut()?
-            .would_fill(&signed, 1, signed.order.limit_price);
-        (tried == Err(RejectCode::PriceBand) && self.is_left_behind(&signed.order)).then_some(maker)
+            .would_fill(&resting.signed, lots, price)
+            .err()?;
+        let stays_so = code == RejectCode::PriceBand || !passes(code);
+        (stays_so && self.is_left_behind(&resting.signed.order)).then_some((maker, code))
     }
 
-    /// Whether an order outside the band offers too much. If it offers too little, whoever meets it would take any price.
+    /// Whether an order offers more than the mark. If it is outside the band and offers less, whoever meets it would take any price.
     fn is_left_behind(&self, maker: &Order) -> bool {
         let market = self.market();
         let mark = market.and_then(|market| copy::mark(market, maker.instrument));

@@ -51,7 +51,7 @@ impl Venue {
         self.check(&id, signed)?;
         let order = &signed.order;
         if manner == Manner::PostOnly {
-            self.close_beyond_band(order);
+            self.close_unfillable(order);
         }
         let book = self.state.books.get(&order.instrument);
         let meets = book.is_some_and(|book| {
@@ -223,7 +223,7 @@ impl Venue {
 }
 
 /// Whether the market may take an order later that it would refuse at the present price.
-const fn passes(code: RejectCode) -> bool {
+pub(super) const fn passes(code: RejectCode) -> bool {
     matches!(
         code,
         RejectCode::NoPrice

@@ -94,6 +94,21 @@ fn a_bid_beyond_the_band_keeps_no_ask_out() {
     assert_eq!(crossed, Err(Refusal::WouldTrade { price: 1_999 * ONE }));
 }
 
+/// Such a price is refused before the band is looked at, and for both sides.
+#[test]
+fn a_bid_above_all_prices_keeps_no_seller_out() {
+    for (manner, filled) in [(Manner::PostOnly, 0), (Manner::Limit, 1)] {
+        let mut world = World::new();
+        let absurd = world.place(ADA, 1, 2_000_000, Manner::Limit).unwrap();
+        world.place(ADA, 1, 1_999, Manner::Limit).unwrap();
+        let ask = world.place(BOB, -1, 2_000 - filled, manner).unwrap();
+        assert_eq!((ask.filled, ask.why), (filled.unsigned_abs(), None));
+        let closed = world.effects().closed;
+        let why = Why::Refused(RejectCode::Overflow);
+        assert_eq!((closed[0].order, closed[0].why), (absurd.order, why));
+    }
+}
+
 #[test]
 fn nothing_is_matched_on_a_line_that_is_revoked() {
     let mut world = World::new();
