@@ -139,11 +139,8 @@ impl Dealer {
             // A quorum was faster: its term begins, and this validator should not have to ask for its share.
             let own = next.index_of(&self.identity.public());
             let made = case(&state).filter(|(ceremony, _)| ceremony.epoch == next.epoch());
-            if let Some((ceremony, case)) = made {
-                remember(&self.shared.data_dir, &ceremony.seats)?;
-                if let Some(own) = own {
-                    self.next_share(&state, &case, &ceremony, own)?;
-                }
+            if let (Some((ceremony, case)), Some(own)) = (made, own) {
+                self.next_share(&state, &case, &ceremony, own)?;
             }
             return Ok(());
         }

@@ -257,6 +257,14 @@ fn end_term(
     let height = certificate.header.height;
     let state = shared.archive.snapshot(height);
     let state = state.ok_or(NodeError::MissingHeight(height))?;
+    // By this whoever leaves knows that nobody will erase its share by hand.
+    let made = quorate_ledger::duties::ceremony(&state)
+        .filter(|(made, _)| made.epoch == committee.epoch());
+    if let Some((made, _)) = made
+        && let Err(error) = super::seats::remember(&shared.data_dir, &made.seats)
+    {
+        tracing::warn!(%error, "the next members' addresses are not noted, and an old share may have to be erased by hand");
+    }
     let term = Term::new(committee, certificate, &state);
     let batch = super::term::last_batch(&shared.archive, &term)?;
     let (done, durable) = sync_channel(1);
