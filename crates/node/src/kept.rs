@@ -2,6 +2,7 @@
 //! They lie in its data directory, sealed as operators seal theirs, and are destroyed when they have served.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -19,6 +20,8 @@ use crate::started;
 const DIRECTORY: &str = "keys";
 /// Directory in that one, for committees of lost shards.
 const FOUNDING: &str = "founding";
+/// File in [`DIRECTORY`] with the identity that has made the keys.
+const OWNER: &str = "owner";
 const ENCRYPTION: &str = "encryption";
 const SHARE: &str = "share";
 const DEALING: &str = "dealing";
@@ -30,15 +33,20 @@ pub(crate) struct Kept {
     directory: PathBuf,
     passphrase: Arc<Passphrase>,
     cost: ScryptCost,
+    /// Whose they are, and the file that says so.
+    owner: Option<(IdentityKey, PathBuf)>,
 }
 
 impl Kept {
     /// Those in a configuration's data directory, which are sealed as hard as the identity is.
     #[inline]
     pub(crate) fn new(config: &Config, passphrase: Arc<Passphrase>) -> Self {
+        let directory = config.data_dir.join(DIRECTORY);
+        let owner = identity(config).map(|own| (own, directory.join(OWNER)));
         let identity = Keystore::read(&config.identity_keystore);
         Self {
-            directory: config.data_dir.join(DIRECTORY),
+            directory,
+            owner,
             passphrase,
             cost: identity.map_or(ScryptCost::DEFAULT, |identity| identity.cost()),
         }
@@ -50,6 +58,7 @@ impl Kept {
             directory: self.directory.join(FOUNDING),
             passphrase: Arc::clone(&self.passphrase),
             cost: self.cost,
+            owner: self.owner.clone(),
         }
     }
 
@@ -219,7 +228,17 @@ impl Kept {
 
     fn make_directory(&self) -> Result<(), KeystoreError> {
         let directory = &self.directory;
-        fs::create_dir_all(directory).map_err(|source| failed(directory, source))
+        fs::create_dir_all(directory).map_err(|source| failed(directory, source))?;
+        if let Some((own, path)) = self.owner.as_ref().filter(|(_, path)| !path.exists()) {
+            let line = format!("{}\n", own.to_hex());
+            write_file(
+                path,
+                line.as_bytes(),
+                Audience::Everybody,
+                Existing::Replace,
+            )?;
+        }
+        Ok(())
     }
 
     fn path(&self, kind: &str, public: &[u8]) -> PathBuf {
@@ -231,6 +250,18 @@ impl Kept {
 /// Whether a validator has made keys for itself in a data directory.
 pub(crate) fn has_keys(data_dir: &Path) -> bool {
     fs::read_dir(data_dir.join(DIRECTORY)).is_ok_and(|mut keys| keys.next().is_some())
+}
+
+/// The identity that has made the keys in a data directory, as it is written there.
+#[inline]
+pub(crate) fn owner(data_dir: &Path) -> std::io::Result<Option<String>> {
+    match fs::read_to_string(data_dir.join(DIRECTORY).join(OWNER)) {
+        Ok(line) => Ok(Some(line.trim_end().to_owned())),
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            Ok(None)
+        }
+        Err(error) => Err(error),
+    }
 }
 
 /// The shares that a validator has made for itself.

@@ -231,12 +231,12 @@ impl Node {
         let had_rival = rival::check(&config.data_dir, how.only_one)?;
         let (mut committee, mut term) = present(&config.data_dir, &genesis)?;
         let own = secrets.identity.public();
+        forgetting::require_own_keys(&config, &own)?;
         if !term::seats(&committee, &secrets)
             && let Some(found) = term::recover(&config.data_dir, &genesis, &own)?
         {
             (committee, term) = (found.committee.clone(), Some(found));
         }
-        forgetting::require_own_shares(&config, &committee, &own)?;
         let mut config = config;
         // Where the members of a later committee are, of which the configuration may know none.
         complete_peers(&mut config, &committee);
@@ -650,7 +650,7 @@ pub fn sitting(
         refusal = started::check(config, false).err().map(NodeError::from);
     }
     if let (None, Some(own)) = (&refusal, crate::kept::identity(config)) {
-        refusal = forgetting::require_own_shares(config, &committee, &own).err();
+        refusal = forgetting::require_own_keys(config, &own).err();
     }
     Ok((committee, refusal))
 }

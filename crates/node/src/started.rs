@@ -15,7 +15,7 @@ use quorate_files::{Audience, Existing, WriteError, write_file};
 use quorate_types::{Committee, Epoch, IdentityKey};
 
 /// What the mark says, to people who wonder about the file.
-const TEXT: &[u8] = b"A validator has run with this share. If its data directory is lost, start it with --lost-disk.\n";
+const TEXT: &str = "A validator has run with this share. If its data directory is lost, start it with --lost-disk.\n";
 /// How the line begins that has the epoch. Marks of older programs have none.
 const EPOCH: &str = "epoch ";
 /// How the line begins that has chain and identity. Marks of older programs have none.
@@ -55,15 +55,6 @@ impl Runner<'_> {
         let is_over = |mark: &str| epoch_in(mark).is_none_or(|last| last < self.committee.epoch());
         read(share).is_ok_and(|mark| self.may_own(&mark) && is_over(&mark))
     }
-
-    /// Whether it is who last ran from a data directory, as far as marks tell.
-    #[inline]
-    pub(crate) fn has_run_from(self, data_dir: &Path) -> bool {
-        last_share(data_dir).is_some_and(|share| match read(&share) {
-            Ok(mark) => self.may_own(&mark),
-            Err(error) => error.kind() == ErrorKind::NotFound,
-        })
-    }
 }
 
 /// Why a validator may not start, or whether it has ever started is not known.
@@ -94,7 +85,8 @@ pub(crate) fn check(config: &Config, lost: bool) -> Result<(), StartedError> {
     let mark = mark_of(&config.share_keystore);
     let log = config.data_dir.join(crate::runtime::LOG_DIRECTORY);
     let empty = std::fs::read_dir(log).map_or(true, |mut files| files.next().is_none());
-    if empty && !lost && mark.exists() {
+    let was_told = read(&config.share_keystore).is_ok_and(|mark| says_lost(&mark));
+    if empty && !lost && !was_told && mark.exists() {
         return Err(StartedError::DataLost {
             data_dir: config.data_dir.clone(),
             mark,
@@ -127,14 +119,13 @@ pub(crate) fn has_run_after(share: &Path, epoch: Epoch) -> bool {
 pub(crate) fn keep_loss(config: &Config, told: bool) -> Result<bool, StartedError> {
     let path = mark_of(&config.share_keystore);
     let mark = match read(&config.share_keystore) {
-        Ok(mark) => mark.into_bytes(),
-        Err(error) if error.kind() == ErrorKind::NotFound => TEXT.to_vec(),
+        Ok(mark) => mark,
+        Err(error) if error.kind() == ErrorKind::NotFound => TEXT.to_owned(),
         Err(source) => return Err(WriteError::Io { path, source }.into()),
     };
-    let lost = format!("{LOST}\n");
-    let is_kept = mark.ends_with(lost.as_bytes());
+    let is_kept = says_lost(&mark);
     if told && !is_kept {
-        write_changed(&path, &[&mark, lost.as_bytes()].concat())?;
+        write_changed(&path, format!("{mark}{LOST}\n").as_bytes())?;
     }
     Ok(told || is_kept)
 }
@@ -143,10 +134,19 @@ pub(crate) fn keep_loss(config: &Config, told: bool) -> Result<bool, StartedErro
 /// failed earlier leaves no mark, so that it can be repeated.
 #[inline]
 pub(crate) fn mark(config: &Config, runner: Runner<'_>) -> Result<(), StartedError> {
-    let (epoch, name) = (runner.committee.epoch(), runner.name());
-    let lines = format!("{EPOCH}{epoch}\n{VALIDATOR}{name}\n");
-    let text = [TEXT, lines.as_bytes()].concat();
-    write_changed(&mark_of(&config.share_keystore), &text)?;
+    let present = runner.committee.epoch();
+    let before = read(&config.share_keystore).ok();
+    // A store that is lost or old begins in an earlier term than the share has served in. Where nobody knows the last one, any may be.
+    let epoch = match before.filter(|mark| runner.may_own(mark)) {
+        Some(mark) if says_lost(&mark) => epoch_in(&mark),
+        Some(mark) => epoch_in(&mark).or(Some(present)),
+        None => Some(present),
+    };
+    let epoch = epoch.map_or_else(String::new, |last| {
+        format!("{EPOCH}{}\n", last.max(present))
+    });
+    let text = format!("{TEXT}{epoch}{VALIDATOR}{}\n", runner.name());
+    write_changed(&mark_of(&config.share_keystore), text.as_bytes())?;
     if let Ok(share) = std::fs::canonicalize(&config.share_keystore) {
         write_changed(&config.data_dir.join(SHARE), share.as_os_str().as_bytes())?;
     }
@@ -191,6 +191,10 @@ fn read(share: &Path) -> std::io::Result<String> {
 /// The rest of the line that begins so.
 fn line<'a>(mark: &'a str, beginning: &str) -> Option<&'a str> {
     mark.lines().find_map(|line| line.strip_prefix(beginning))
+}
+
+fn says_lost(mark: &str) -> bool {
+    mark.lines().any(|line| line == LOST)
 }
 
 fn epoch_in(mark: &str) -> Option<Epoch> {

@@ -9,9 +9,7 @@ use quorate_ledger::LedgerError;
 use quorate_store::disk::DiskError;
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
-use quorate_types::{
-    ChainId, CodecError, GenesisError, HeaderHash, Height, IdentityKey, RulesNumber,
-};
+use quorate_types::{ChainId, CodecError, GenesisError, HeaderHash, Height, RulesNumber};
 use quorate_validator::{KeyError, LoggedError, ProposalError};
 
 use super::rival::RivalError;
@@ -126,17 +124,17 @@ pub enum NodeError {
         /// The genesis file's.
         own: ChainId,
     },
-    /// The data directory has the share of a member that sits, and the identity is somebody else's.
+    /// The data directory has keys that another identity has made.
     #[error(
-        "{} is the share of the member {member}, and this validator has another identity: correct `identity_keystore` or \
-         `data_dir` in the configuration",
-        share.display()
+        "{} has keys of the identity {owner}, and this validator has another one: correct `identity_keystore` or `data_dir` in the \
+         configuration",
+        path.display()
     )]
     OtherIdentity {
-        /// The share's key store.
-        share: PathBuf,
-        /// Whose it is.
-        member: IdentityKey,
+        /// The directory.
+        path: PathBuf,
+        /// Whose they are.
+        owner: String,
     },
     /// What the data directory says about the present committee does not prove itself.
     #[error(

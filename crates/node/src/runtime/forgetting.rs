@@ -1,37 +1,29 @@
-//! Which keys a validator destroys when a term is over. That cannot be undone, and its configuration may name anybody's files: a key goes
-//! only if it is this validator's, and of a term before the one that it knows.
+//! Which keys a validator destroys when a term is over. That cannot be undone, and its configuration may name anybody's files: it leaves
+//! alone what is another's, and what it needs in a later term than the one that it knows.
 
 use std::path::Path;
 
 use quorate_files::config::Config;
 use quorate_files::keystore::{self, KeystoreError};
 use quorate_ledger::duties::record::Ceremony;
-use quorate_types::{Committee, EncryptionKey, IdentityKey, ThresholdKey};
+use quorate_types::{EncryptionKey, IdentityKey, ThresholdKey};
 
 use super::error::NodeError;
 use super::seats::came_by_itself;
 use crate::kept::{self, Kept};
 use crate::started::Runner;
 
-/// Refuses an identity beside the share of another member of a later committee. It would be taken for one that has left, or has lost
-/// its share, and destroy the keys of the data directory.
+/// Refuses an identity beside the keys of another one. It would be taken for a member that has left, and destroy them.
 #[inline]
-pub(super) fn require_own_shares(
-    config: &Config,
-    committee: &Committee,
-    own: &IdentityKey,
-) -> Result<(), NodeError> {
-    for share in kept::shares(&config.data_dir) {
-        let key = kept::opens(&share);
-        let mut members = committee.members().iter();
-        if let Some(member) = members.find(|it| Some(it.share_key) == key && it.identity != *own) {
-            return Err(NodeError::OtherIdentity {
-                share,
-                member: member.identity,
-            });
-        }
+pub(super) fn require_own_keys(config: &Config, own: &IdentityKey) -> Result<(), NodeError> {
+    let owner = kept::owner(&config.data_dir).map_err(NodeError::system("owner of the keys"))?;
+    match owner {
+        Some(owner) if owner != own.to_hex() => Err(NodeError::OtherIdentity {
+            path: config.data_dir.clone(),
+            owner,
+        }),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 /// What a validator's share of a ceremony is encrypted to. For one that was away that is a key of an earlier epoch.
@@ -51,10 +43,6 @@ pub(super) fn forget_old_shares(
     kept: &Kept,
     own: Option<(ThresholdKey, Option<EncryptionKey>)>,
 ) -> Result<(), KeystoreError> {
-    // Only who has been here can have left.
-    if own.is_none() && !runner.has_run_from(&config.data_dir) {
-        return Ok(());
-    }
     let ((own, opener), present) = (own.unzip(), runner.committee.epoch());
     kept.forget_shares(own.as_slice(), present)?;
     kept.founding().forget_used(own.as_slice(), present)?;

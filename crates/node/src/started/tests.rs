@@ -76,7 +76,7 @@ fn a_share_is_needed_until_its_term_is_over() {
     assert!(needed(share).is_some());
     assert!(has_run(&config, Epoch(3)));
     assert!(!has_run(&config, Epoch(4)), "the same share, a new term");
-    write_changed(&mark_of(share), TEXT).unwrap();
+    write_changed(&mark_of(share), TEXT.as_bytes()).unwrap();
     assert!(
         has_run(&config, Epoch(4)),
         "an older program does not say when"
@@ -95,4 +95,27 @@ fn a_share_is_needed_until_its_term_is_over() {
     assert!(has_run(&config, Epoch(3)));
     mark(&config, ada(&committee(4))).unwrap();
     assert!(needed(share).is_some(), "it runs again");
+}
+
+/// One share may serve for several terms, and a validator without its store begins in the first.
+#[test]
+fn a_lost_store_does_not_make_a_share_younger() {
+    for last in [Some(3), None] {
+        let directory = tempfile::tempdir().unwrap();
+        let config = Config {
+            data_dir: directory.path().to_owned(),
+            share_keystore: directory.path().join("share.json"),
+            ..Config::default()
+        };
+        match last {
+            Some(last) => mark(&config, ada(&committee(last))).unwrap(),
+            None => write_changed(&mark_of(&config.share_keystore), TEXT.as_bytes()).unwrap(),
+        }
+        assert!(!keep_loss(&config, false).unwrap());
+        assert!(keep_loss(&config, true).unwrap());
+        check(&config, false).expect("the operator has said so");
+        mark(&config, ada(&committee(0))).unwrap();
+        assert!(has_run(&config, Epoch(3)), "{last:?}");
+        assert!(!keep_loss(&config, false).unwrap());
+    }
 }

@@ -92,17 +92,14 @@ fn an_old_copy_of_the_store_destroys_no_later_share() {
 }
 
 #[test]
-fn another_identity_destroys_nothing() {
+fn keys_are_of_the_identity_that_has_made_them() {
     let home = Home::new();
-    let opener = home.enrol(5);
-    home.leave(bo(&committee(5)));
-    assert!(kept::opens(&home.share).is_some());
-    assert!(home.kept.has_encryption(&opener));
-
-    // Neither where a newcomer has not run yet.
-    std::fs::remove_file(home.config.data_dir.join("share")).unwrap();
-    home.leave(bo(&committee(5)));
-    assert!(home.kept.has_encryption(&opener));
+    require_own_keys(&home.config, &kept::identity(&home.config).unwrap()).unwrap();
+    let refused = require_own_keys(&home.config, bo(&committee(5)).identity);
+    assert!(
+        matches!(refused, Err(NodeError::OtherIdentity { .. })),
+        "{refused:?}"
+    );
 }
 
 #[test]
@@ -124,6 +121,7 @@ fn a_share_that_the_configuration_names_is_erased_by_its_own_validator_alone() {
         (ada(&later), true),
         (ada(&first), false),
     ] {
+        crate::started::forget(path);
         mark(&owner, runner).unwrap();
         home.leave(ada(&committee(5)));
         assert_eq!(kept::opens(path).is_some(), stays);
