@@ -20,7 +20,7 @@ use nix::libc;
 use quorate_files::WriteError;
 use quorate_ledger::duties::Pieces;
 use quorate_ledger::{ChunkError, LedgerError};
-use quorate_store::tables::{Tables, TablesError};
+use quorate_store::tables::{Batch, Tables, TablesError};
 use quorate_store::wal::WalError;
 use quorate_sync::{Keys, Root, words};
 use quorate_types::{
@@ -41,7 +41,7 @@ pub use verify::{Check, Part, verify};
 /// How many certificates are verified with one pairing equation.
 const CERTIFICATES_AT_ONCE: u64 = 1_024;
 /// Longest list of the beacon's words that is read: those of more terms than there are days in a century.
-const WORDS_BYTES_MAX: u32 = 1 << 25;
+pub(super) const WORDS_BYTES_MAX: u32 = 1 << 25;
 /// Key in [`PLACE`] of the [`Words`] under which imported certificates verify.
 const IMPORTED_WORDS: &[u8] = b"imported_words";
 
@@ -301,14 +301,10 @@ impl Directory<'_> {
 
     /// The beacon's words for the keys of all committees up to the stored state. Without a state: those that an import has brought.
     fn words(&self, tables: &Tables, head: Option<&Header>) -> Result<Vec<EpochProof>, NodeError> {
-        if let Some(last) = head.map(quorate_ledger::epoch_after) {
-            return Ok(words(&StoredPieces(tables), (self.genesis.epoch, last)));
+        match head.map(quorate_ledger::epoch_after) {
+            Some(last) => Ok(words(&StoredPieces(tables), (self.genesis.epoch, last))),
+            None => imported_words(tables),
         }
-        let Some(imported) = tables.get(PLACE, IMPORTED_WORDS)? else {
-            return Ok(Vec::new());
-        };
-        let Words(words) = Words::from_bytes(&imported).map_err(NodeError::stored("words"))?;
-        Ok(words)
     }
 }
 
@@ -351,6 +347,18 @@ impl Decode for Words {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
         Ok(Self(reader.list("words", WORDS_BYTES_MAX)?))
     }
+}
+
+pub(super) fn put_imported_words(batch: &mut Batch, words: Vec<EpochProof>) {
+    batch.put(PLACE, IMPORTED_WORDS, Words(words).to_bytes());
+}
+
+pub(super) fn imported_words(tables: &Tables) -> Result<Vec<EpochProof>, NodeError> {
+    let Some(imported) = tables.get(PLACE, IMPORTED_WORDS)? else {
+        return Ok(Vec::new());
+    };
+    let Words(words) = Words::from_bytes(&imported).map_err(NodeError::stored("words"))?;
+    Ok(words)
 }
 
 /// The pieces of a stored state. What cannot be read is not there.

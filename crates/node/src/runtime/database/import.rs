@@ -8,17 +8,17 @@ use quorate_ledger::StateChunk;
 use quorate_ledger::duties::record::piece;
 use quorate_store::tables::Batch;
 use quorate_types::{
-    Blake3, Certificate, ChainId, CodecError, Decode, DomainTag, Encode, EpochProof, Genesis,
-    Hash32, Height, IdentityKey, Reader, StateKey,
+    Blake3, Certificate, ChainId, CodecError, Decode, DomainTag, EpochProof, Genesis, Hash32,
+    Height, IdentityKey, Reader, StateKey,
 };
 
 use super::super::archive::history::put_completed;
-use super::super::archive::stored::{PLACE, put_below, put_certificate};
+use super::super::archive::stored::{put_below, put_certificate};
 use super::super::error::NodeError;
 use super::super::store;
 use super::export::{CERTIFICATE_BYTES, HEAD_BYTES, MAGIC, MAGIC_VOUCHED, after};
 use super::{
-    Chain, DatabaseError, Directory, Fault, IMPORTED_WORDS, Progress, WORDS_BYTES_MAX, Words,
+    Chain, DatabaseError, Directory, Fault, Progress, WORDS_BYTES_MAX, Words, put_imported_words,
 };
 
 /// Most bytes of a chunk of the state that are read: far more than are written.
@@ -147,7 +147,7 @@ pub fn import(
     let Found { summary, words, .. } = read(genesis, file, progress, take, |_| ())?;
     let mut batch = Batch::new();
     put_below(&mut batch, summary.from, summary.to);
-    batch.put(PLACE, IMPORTED_WORDS, Words(words).to_bytes());
+    put_imported_words(&mut batch, words);
     tables.commit(&batch).map_err(NodeError::Tables)?;
     drop(tables);
     std::fs::rename(unfinished.path(), directory.path).map_err(failed)?;

@@ -12,14 +12,14 @@ use quorate_types::limits::{
     STATE_VALUE_BYTES_MAX, TRANSACTION_BYTES_MAX,
 };
 use quorate_types::{
-    AccountId, AssetId, BalanceDelta, BlockId, BlockRef, Bucket, Delta, Hash32, Header,
+    AccountId, AssetId, BalanceDelta, BlockId, BlockRef, Bucket, Delta, Encode, Hash32, Header,
     MarketEvent, Outcome, Receipt, RejectCode, Round, StateKey, TransactionId, ValidatorIndex,
 };
 
 use super::super::archive::stored::{RECEIPTS, decode_receipts, encode_receipts};
 use super::super::archive::{Archive, JoinedAt, withdrawals};
 use super::super::sync::Parts;
-use super::super::{term, waiting};
+use super::super::{database, term, waiting};
 use super::values;
 
 /// Tables, and keys of single rows, whose values have one length or are lists of such.
@@ -144,6 +144,9 @@ fn the_largest_row_of_every_table_is_read_back() {
     withdrawals::put(&mut batch, std::slice::from_ref(&withdrawal));
     let present = values::term();
     term::record(&mut batch, &present);
+    let word = present.vouched.clone().unwrap();
+    let words = vec![word.clone(); database::WORDS_BYTES_MAX as usize / word.to_bytes().len()];
+    database::put_imported_words(&mut batch, words.clone());
     tables.commit(&batch).unwrap();
     let stored = tables.get(RECEIPTS, &[0; 8]).unwrap().unwrap();
     assert!(decode_receipts(&stored).unwrap() == receipts);
@@ -151,6 +154,7 @@ fn the_largest_row_of_every_table_is_read_back() {
     assert!(stored.unwrap() == Some(withdrawal));
     assert_eq!(waiting::read(&tables).unwrap(), [transaction]);
     assert_eq!(term::recorded(&tables).unwrap(), Some(present));
+    assert!(database::imported_words(&tables).unwrap() == words);
 
     let parts = Parts(&tables);
     assert!(parts.present(&point).unwrap().is_empty());
