@@ -38,6 +38,8 @@ pub struct Journal<D: Disk> {
     log: Wal<D>,
     /// Bytes since the state was written.
     since: usize,
+    /// Where the state is that waits for a flush.
+    anew: Option<Position>,
 }
 
 impl<D: Disk> Journal<D> {
@@ -46,11 +48,16 @@ impl<D: Disk> Journal<D> {
     /// # Errors
     /// [`JournalError`].
     pub fn open(disk: D, store_id: [u8; 32]) -> Result<(Self, State, Recovered), JournalError> {
+        Self::open_with(disk, WalOptions::new(store_id))
+    }
+
+    fn open_with(disk: D, options: WalOptions) -> Result<(Self, State, Recovered), JournalError> {
         let mut state = State::default();
         let mut failed = Ok(());
         let mut since = 0;
-        let (log, recovered) = Wal::open(disk, WalOptions::new(store_id), |record| {
-            if failed.is_ok() {
+        let (log, recovered) = Wal::open(disk, options, |record| {
+            // Whole segments go, so steps are left before a state that speak of what is gone.
+            if failed.is_ok() || record.kind == STATE {
                 since = if record.kind == STATE {
                     0
                 } else {
@@ -60,7 +67,8 @@ impl<D: Disk> Journal<D> {
             }
         })?;
         failed?;
-        Ok((Self { log, since }, state, recovered))
+        let anew = None;
+        Ok((Self { log, since, anew }, state, recovered))
     }
 
     /// Adds what one step recorded to what the next [`Journal::flush`] makes durable.
@@ -83,25 +91,23 @@ impl<D: Disk> Journal<D> {
     /// # Errors
     /// [`JournalError::Log`]; one that [passes](WalError::passes) allows another try.
     pub fn flush(&mut self) -> Result<(), WalError> {
-        self.log.flush().map(drop)
+        self.log.flush()?;
+        match self.anew.take() {
+            Some(position) => self.log.prune(position).map(drop),
+            None => Ok(()),
+        }
     }
 
-    /// Begins anew with the state, if enough was written since it last did. Everything before must be durable.
+    /// Has the next [`Journal::flush`] begin anew with the state, if enough was written since one last did. Everything before must be
+    /// durable.
     ///
     /// # Errors
     /// [`JournalError::Log`].
     pub fn renew(&mut self, state: &State) -> Result<(), JournalError> {
-        if self.since < ANEW_BYTES {
-            return Ok(());
+        if self.since >= ANEW_BYTES && state.can_be_read_back() {
+            self.anew = Some(self.log.append(STATE, &state.to_bytes())?);
+            self.since = 0;
         }
-        self.renew_now(state)
-    }
-
-    fn renew_now(&mut self, state: &State) -> Result<(), JournalError> {
-        let position: Position = self.log.append(STATE, &state.to_bytes())?;
-        self.log.flush()?;
-        self.log.prune(position)?;
-        self.since = 0;
         Ok(())
     }
 }
@@ -119,3 +125,6 @@ fn replay(state: &mut State, kind: u8, payload: &[u8]) -> Result<(), JournalErro
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;

@@ -90,6 +90,13 @@ impl Encode for State {
     }
 }
 
+impl State {
+    /// Whether its encoding stays within the bounds of decoding. One order that sweeps a book can make more trades for a while.
+    pub(crate) fn can_be_read_back(&self) -> bool {
+        self.trades.len().max(self.due.len()) <= PAST_FILLS_MAX + OPEN_FILLS_MAX
+    }
+}
+
 impl Decode for State {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
         decode_version(reader, "state of a venue", Self::VERSION)?;

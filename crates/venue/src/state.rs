@@ -146,6 +146,7 @@ impl State {
                     };
                     self.end(*trade, end)?;
                 }
+                self.forget_past();
                 Ok(())
             }
             Record::Returned(batch) => {
@@ -267,12 +268,22 @@ impl State {
                 self.due.remove(&trade);
             }
         }
-        while self.trades.len() > PAST_FILLS_MAX
-            && let Some(first) = self.trades.first_entry()
-            && first.get().end.is_some()
-        {
-            first.remove();
-        }
         Ok(())
+    }
+
+    /// Forgets the oldest trades that have ended, also behind one that has not.
+    fn forget_past(&mut self) {
+        let kept = PAST_FILLS_MAX + self.trades_under_way();
+        // An end that came late stays as long as any.
+        let least = u64::try_from(PAST_FILLS_MAX).unwrap_or(u64::MAX);
+        let is_old = |end: End| self.reports - end.report >= least;
+        let past = self
+            .trades
+            .values()
+            .filter(|trade| trade.end.is_some_and(is_old));
+        let old = past.take(self.trades.len().saturating_sub(kept));
+        for number in old.map(|trade| trade.number).collect::<Vec<_>>() {
+            self.trades.remove(&number);
+        }
     }
 }

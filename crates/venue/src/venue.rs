@@ -29,6 +29,8 @@ pub struct Venue {
     next: Option<(u64, u64)>,
     /// The last height at which a batch ended: what is known of numbers before it is out of date.
     ended: Height,
+    /// Batches below this number are executed, as the last view shows.
+    executed: u64,
     /// When batches were handed in for the last time, in milliseconds.
     sent: BTreeMap<u64, u64>,
     /// How often each book changed.
@@ -85,15 +87,17 @@ impl Venue {
     /// The venue that signs with `key` for `account`, where its journal ends.
     #[must_use]
     pub fn new(facts: Facts, account: AccountId, key: IdentitySecret, state: State) -> Self {
-        let last = state.batches.last_key_value();
+        let ends = state.trades.values().filter_map(|trade| trade.end);
         Self {
-            next: last.map(|(number, batch)| (batch.sequence + 1, number + 1)),
+            ended: ends.map(|end| end.height).max().unwrap_or(Height(0)),
+            // Batches after the last one that is under way may have ended: only the chain can tell.
+            next: None,
             facts,
             account,
             key,
             state,
             copy: None,
-            ended: Height(0),
+            executed: 0,
             sent: BTreeMap::new(),
             changes: SortedMap::new(),
             touched: BTreeSet::new(),

@@ -255,12 +255,9 @@ impl Connection {
 
     /// What was missed, told whole.
     async fn catch_up(&mut self) -> Result<(), End> {
-        if self
-            .channels
-            .keys()
-            .any(|of| matches!(of, Channel::Orders(_)))
-        {
-            // These cannot be told again: whoever comes back lists its orders.
+        // These cannot be told again, or nobody knows from where: whoever comes back lists its orders and its fills.
+        let is_lost = |of| matches!(of, (&Channel::Orders(_), _) | (&Channel::Fills(_), &None));
+        if self.channels.iter().any(is_lost) {
             return Err(End::Slow);
         }
         let channels = self

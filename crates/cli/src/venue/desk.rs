@@ -67,7 +67,7 @@ impl Desk {
     /// Works until nobody is left who might ask.
     pub(super) fn work(mut self, mut inputs: mpsc::Receiver<Input>) -> Result<(), JournalError> {
         let mut group = Vec::with_capacity(GROUP);
-        let mut tickers = SortedMap::new();
+        let (mut tickers, mut unheard) = (SortedMap::new(), 0);
         while inputs.blocking_recv_many(&mut group, GROUP) > 0 {
             let now_ms = unix_millis();
             let (mut waiting, mut has_seen) = (Waiting::default(), false);
@@ -98,6 +98,14 @@ impl Desk {
                 let _ = self.batches.try_send(effects.batches);
             }
             self.journal.renew(self.venue.state())?;
+            self.flush()?;
+            let batches = self.venue.unheard();
+            if std::mem::replace(&mut unheard, batches) < batches {
+                warn!(
+                    batches,
+                    "the chain has executed batches whose receipts the endpoint in use does not show: their trades stay `matched`"
+                );
+            }
         }
         Ok(())
     }

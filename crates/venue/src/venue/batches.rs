@@ -56,7 +56,7 @@ impl Venue {
     }
 
     /// Takes batches back that will never be executed, as a view at `height` shows where these `numbers` come next, and goes on with
-    /// those numbers once nothing is under way.
+    /// those numbers once no batch waits.
     pub(super) fn give_up(&mut self, height: Height, numbers: (u64, u64)) {
         let round = self.round();
         let waiting = self.state.batches.range(numbers.1..);
@@ -67,9 +67,24 @@ impl Venue {
             self.sent.remove(&batch);
             self.record(Record::Returned(batch));
         }
-        if self.state.batches.is_empty() && height >= self.ended {
+        self.executed = numbers.1;
+        if self.waiting() == 0 && height >= self.ended {
             self.next = Some(numbers);
         }
+    }
+
+    /// How many batches are not executed yet. Of the others the receipt may never come, and they must hold up none.
+    fn waiting(&self) -> usize {
+        self.state.batches.range(self.executed..).count()
+    }
+
+    /// How many batches were executed long ago, and nobody has shown how.
+    #[must_use]
+    pub fn unheard(&self) -> usize {
+        let executed = self.state.batches.range(..self.executed);
+        executed
+            .filter(|(_, batch)| batch.valid_until < self.round())
+            .count()
     }
 
     /// The last round that is certified, as far as is known.
@@ -85,7 +100,7 @@ impl Venue {
         while let Some((sequence, batch)) = self.next
             && self.state.batches.len() < BATCHES_MAX
             && !self.state.loose.is_empty()
-            && (self.state.batches.len() < BATCHES_SMALL || self.state.loose.len() >= most)
+            && (self.waiting() < BATCHES_SMALL || self.state.loose.len() >= most)
         {
             let trades: Vec<u64> = self.state.loose.iter().take(most).copied().collect();
             let mut batched = Batched {
@@ -140,11 +155,13 @@ impl Venue {
     }
 }
 
-/// Whether a batch that was rejected with this code has used up its numbers, so that it is over.
+/// Whether a batch that was rejected with this code has used up its numbers, so that it is over. An id does not cover the venue's
+/// signature: a lying validator can order a copy with a false one.
 const fn uses_up_numbers(code: RejectCode) -> bool {
     !matches!(
         code,
         RejectCode::BadSequence
+            | RejectCode::BadSignature
             | RejectCode::VenueSequenceGap
             | RejectCode::Expired
             | RejectCode::FalseBlock

@@ -1,6 +1,7 @@
 //! What clients ask for.
 
 use quorate_crypto::identity;
+use quorate_margin::QUANTITY_LIMIT;
 use quorate_settlement::{Life, SignedOrder};
 use quorate_types::{AccountId, DomainTag, Hash32, InstrumentId, RejectCode};
 
@@ -134,6 +135,10 @@ impl Venue {
         }
         if order.lots == 0 || order.limit_price <= 0 {
             return Err(Refusal::Malformed("lots and price must be above 0"));
+        }
+        // The market may refuse it for its price first, and then it rests. Lots of one price are added up.
+        if order.lots >= QUANTITY_LIMIT.unsigned_abs() {
+            return Err(RejectCode::Overflow.into());
         }
         let instrument = market.instrument(order.instrument);
         let instrument = instrument.ok_or(RejectCode::NoInstrument)?;

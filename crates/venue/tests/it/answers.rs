@@ -165,3 +165,12 @@ fn what_time_or_its_owner_on_the_chain_has_ended_leaves_the_book() {
     );
     assert_eq!((closed.len(), world.venue.state().open_orders()), (2, 0));
 }
+
+#[test]
+fn more_lots_than_a_market_can_count_do_not_rest_outside_the_band() {
+    let mut world = World::new();
+    for _ in 0..3 {
+        let placed = world.place(ADA, i64::MAX, 1, Manner::Limit);
+        assert_eq!(placed.unwrap_err(), RejectCode::Overflow.into());
+    }
+}

@@ -1,0 +1,159 @@
+use quorate_settlement::{Expiry, Order, SignedOrder};
+use quorate_store::disk::MemoryDisk;
+use quorate_types::{AccountId, ChainId, Hash32, Height, IdentitySignature, InstrumentId, ShardId};
+
+use super::*;
+use crate::limits::{OPEN_FILLS_MAX, PAST_FILLS_MAX};
+use crate::record::Batched;
+
+/// A journal with short segments, and the state that it stands for.
+struct Desk {
+    disk: MemoryDisk,
+    journal: Journal<MemoryDisk>,
+    state: State,
+}
+
+impl Desk {
+    fn open(disk: MemoryDisk) -> Self {
+        let mut options = WalOptions::new([1; 32]);
+        options.segment_bytes = 64 << 10;
+        let (journal, state, _) = Journal::open_with(disk.clone(), options).unwrap();
+        Self {
+            disk,
+            journal,
+            state,
+        }
+    }
+
+    fn step(&mut self, records: &[Record]) {
+        for record in records {
+            self.state.apply(record).unwrap();
+        }
+        self.journal.append(records).unwrap();
+        self.journal.flush().unwrap();
+    }
+
+    fn rest(&mut self, is_buy: bool, lots: usize) -> Hash32 {
+        let order = Order {
+            chain: ChainId([1; 32]),
+            shard: ShardId(0),
+            account: AccountId([is_buy.into(); 32]),
+            venue: AccountId([2; 32]),
+            instrument: InstrumentId(1),
+            is_buy,
+            lots: lots.try_into().unwrap(),
+            limit_price: 1,
+            fee_cap_ppm: 0,
+            is_reduce_only: false,
+            expires: Expiry::Time(1),
+            nonce: self.state.arrivals + 1,
+        };
+        let signature = IdentitySignature([0; 64]);
+        self.step(&[Record::Opened(SignedOrder { order, signature })]);
+        order.id()
+    }
+
+    fn trade(&mut self, count: usize) {
+        let (maker, taker) = (self.rest(true, count), self.rest(false, count));
+        let (lots, time_ms) = (1, 0);
+        self.step(&vec![
+            Record::Matched {
+                maker,
+                taker,
+                lots,
+                time_ms
+            };
+            count
+        ]);
+    }
+
+    /// Puts the next trades into a batch.
+    fn batch(&mut self, batch: u64, count: usize) {
+        let trades = self.state.loose.iter().take(count).copied().collect();
+        self.step(&[Record::Batched(Batched {
+            batch,
+            sequence: batch,
+            valid_until: quorate_types::Round(0),
+            trades,
+            operation: Hash32::ZERO,
+            signature: IdentitySignature([0; 64]),
+        })]);
+    }
+
+    fn renew(&mut self) {
+        self.journal.since = ANEW_BYTES;
+        self.journal.renew(&self.state).unwrap();
+    }
+
+    fn assert_opens_again(&mut self) {
+        self.journal.flush().unwrap();
+        assert!(Self::open(self.disk.copy()).state == self.state);
+    }
+}
+
+#[test]
+fn a_journal_opens_after_its_first_segments_are_gone() {
+    let mut desk = Desk::open(MemoryDisk::new());
+    let mut order = desk.rest(true, 1);
+    let first = desk.disk.list().unwrap();
+    for round in 0..1_000 {
+        let next = desk.rest(true, 1);
+        desk.step(&[Record::Closed(std::mem::replace(&mut order, next))]);
+        if round % 100 == 0 {
+            desk.renew();
+            desk.assert_opens_again();
+        }
+    }
+    assert!(!desk.disk.list().unwrap().contains(&first[0]));
+}
+
+#[test]
+fn a_state_waits_for_room_like_any_step() {
+    let mut desk = Desk::open(MemoryDisk::new());
+    desk.rest(true, 1);
+    desk.disk.set_capacity(Some(0));
+    desk.renew();
+    assert!(desk.journal.flush().unwrap_err().passes());
+    desk.disk.set_capacity(None);
+    desk.assert_opens_again();
+}
+
+/// One order may sweep a whole book, and of one batch the end may never be known.
+#[test]
+fn many_trades_make_no_state_that_cannot_be_read() {
+    const BATCH: usize = 16;
+    let mut desk = Desk::open(MemoryDisk::new());
+    desk.trade(2 * (PAST_FILLS_MAX + OPEN_FILLS_MAX) + BATCH);
+    desk.renew();
+    desk.assert_opens_again();
+    desk.batch(0, BATCH);
+    let mut batch = 0;
+    while let Some(&first) = desk.state.loose.first() {
+        batch += 1;
+        desk.batch(batch, BATCH);
+        let refused = vec![Some(quorate_types::RejectCode::NoPrice); BATCH];
+        let height = Height(batch);
+        desk.step(&[Record::Settled {
+            batch,
+            height,
+            refused,
+        }]);
+        assert!(
+            desk.state.trades[&first].end.is_some(),
+            "it can be reported"
+        );
+    }
+    assert_eq!(desk.state.trades.len(), PAST_FILLS_MAX + BATCH);
+    desk.renew();
+    assert!(desk.journal.anew.is_some());
+    desk.assert_opens_again();
+
+    let (batch, height, refused) = (0, Height(1), vec![None; BATCH]);
+    desk.step(&[Record::Settled {
+        batch,
+        height,
+        refused,
+    }]);
+    assert_eq!(desk.state.trades.len(), PAST_FILLS_MAX);
+    assert!(desk.state.trades[&1].end.is_some(), "a late end too");
+}
