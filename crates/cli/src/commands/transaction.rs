@@ -31,6 +31,7 @@ use super::run::Stop;
 use crate::args::{SigningArgs, TransactionCommand, TrustArgs, Wait};
 use crate::owner::NOBODYS;
 pub(crate) use effects::{ShownDelta, ShownWithdrawal};
+use handed::rejected;
 pub(crate) use handed::{Handed, Signed};
 pub(crate) use witnesses::Witnesses;
 
@@ -404,8 +405,7 @@ async fn outcome(
         }
         let judged = judge(&mut shown, &outcome, &signed.id, trust);
         if let Some(code) = judged.map_err(|failure| handed.in_doubt(failure))? {
-            let failure = rejected(&signed.id, &outcome, code);
-            return Err(failure.with_facts(signed.facts(Some(code))));
+            return Err(handed.rejected(outcome.height, code));
         }
     }
     Ok(shown)
@@ -425,7 +425,7 @@ async fn show(
         Some(outcome) => {
             if let Some(code) = judge(&mut shown, &outcome, id, &trust)? {
                 let facts = json!({ "transaction": id.to_hex(), "rejected": code.name() });
-                return Err(rejected(id, &outcome, code).with_facts(facts));
+                return Err(rejected(id, outcome.height, code).with_facts(facts));
             }
         }
         None => shown.status = "pending",
@@ -481,12 +481,6 @@ fn judge(
     shown.deltas = ShownDelta::all(&receipt.outcome);
     shown.withdrawal = ShownWithdrawal::of(&receipt.outcome);
     Ok(None)
-}
-
-fn rejected(id: &TransactionId, outcome: &TransactionOutcome, code: RejectCode) -> Failure {
-    let (height, name) = (outcome.height, code.name());
-    let error = anyhow!("transaction {id} was rejected at height {height}: {code} ({name})");
-    Failure::new(Kind::Rejected, error)
 }
 
 fn incomplete(what: &str) -> Failure {

@@ -39,6 +39,8 @@ pub(crate) struct Signed {
     pub(crate) sequence: u64,
     /// Owner and number of the account that it opens for itself.
     pub(crate) opens: Option<(IdentityKey, u32)>,
+    /// Whether it is a market's operation, and no transaction.
+    pub(crate) is_operation: bool,
 }
 
 impl Signed {
@@ -55,6 +57,7 @@ impl Signed {
                 Body::CreateAccount { owner, sub } => Some((owner, sub)),
                 _ => None,
             },
+            is_operation: false,
         }
     }
 
@@ -188,6 +191,23 @@ impl Handed<'_> {
         )
     }
 
+    /// The failure for a receipt with this code.
+    pub(super) fn rejected(&self, height: u64, code: RejectCode) -> Failure {
+        let failure = rejected(&self.signed.id, height, code);
+        // A transaction's id is also that of its bare bytes, and of a copy that names another key. A number ahead can be ordered too early.
+        let may_be_of_a_copy = match code {
+            RejectCode::KeyScope | RejectCode::BadEncoding => !self.signed.is_operation,
+            RejectCode::BadSequence => self.signing.sequence.is_some(),
+            _ => failure.kind() == Kind::InDoubt,
+        };
+        let failure = if may_be_of_a_copy {
+            self.in_doubt(failure)
+        } else {
+            failure
+        };
+        failure.with_facts(self.signed.facts(Some(code)))
+    }
+
     /// The same failure of somebody who must learn that the transaction may happen all the same.
     pub(super) fn in_doubt(&self, failure: Failure) -> Failure {
         let Signed {
@@ -218,6 +238,17 @@ impl Handed<'_> {
         }
         shell::command(words)
     }
+}
+
+/// What a receipt with this code says. An id covers no signature, so a lying validator can order a spoilt copy, which uses up no number.
+pub(super) fn rejected(id: &TransactionId, height: u64, code: RejectCode) -> Failure {
+    let name = code.name();
+    let error = anyhow!("transaction {id} was rejected at height {height}: {code} ({name})");
+    if !matches!(code, RejectCode::BadSignature | RejectCode::FalseBlock) {
+        return Failure::new(Kind::Rejected, error);
+    }
+    let advice = "That may have been a lying validator's copy of it. The transaction itself may still happen: hand in the same one again.";
+    Failure::new(Kind::InDoubt, error).advise(advice.to_owned())
 }
 
 fn show_command(id: &str, endpoint: &str, genesis: Option<&Path>) -> String {

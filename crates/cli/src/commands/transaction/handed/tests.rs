@@ -68,6 +68,14 @@ impl SubmitService for Fake {
 
 /// What is said of transaction 7 of lane 2, and its id.
 async fn hand_in(ends: Ends, wait: &str) -> (Result<Option<TransactionOutcome>, Failure>, String) {
+    with_handed(ends, wait, async |handed| handed.outcome().await).await
+}
+
+async fn with_handed<T>(
+    ends: Ends,
+    wait: &str,
+    then: impl AsyncFnOnce(&Handed<'_>) -> T,
+) -> (T, String) {
     let incoming = TcpIncoming::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))).unwrap();
     let endpoint = format!("http://{}", incoming.local_addr().unwrap());
     let service = SubmitServiceServer::new(Fake(ends));
@@ -116,7 +124,7 @@ async fn hand_in(ends: Ends, wait: &str) -> (Result<Option<TransactionOutcome>, 
         signed: &Signed::new(account, &signed),
         signing: &signing,
     };
-    (handed.outcome().await, signed.id().to_hex())
+    (then(&handed).await, signed.id().to_hex())
 }
 
 #[tokio::test]
@@ -138,6 +146,30 @@ async fn what_may_still_happen_is_named_with_the_commands_that_help() {
     let place = [&facts["transaction"], &facts["lane"], &facts["sequence"]];
     assert_eq!(json!(place), json!([id, 2, 7]));
     assert!(facts["rejected"].is_null(), "{facts}");
+}
+
+#[tokio::test]
+async fn a_receipt_that_a_liar_can_bring_about_leaves_a_payment_in_doubt() {
+    for (code, kind) in [
+        (RejectCode::BadSignature, Kind::InDoubt),
+        (RejectCode::FalseBlock, Kind::InDoubt),
+        (RejectCode::KeyScope, Kind::InDoubt),
+        (RejectCode::BadEncoding, Kind::InDoubt),
+        // Its number was the next one, so another transaction has taken it.
+        (RejectCode::BadSequence, Kind::Rejected),
+        (RejectCode::InsufficientFree, Kind::Rejected),
+    ] {
+        let rejected = async |handed: &Handed<'_>| handed.rejected(9, code);
+        let (failure, _) = with_handed(Ends::Full, "certified", rejected).await;
+        assert_eq!(failure.kind(), kind, "{failure}");
+        let told = failure.to_string();
+        assert_eq!(failure.json().unwrap()["error"]["rejected"], code.name());
+        assert_eq!(
+            told.contains("--sequence 7"),
+            kind == Kind::InDoubt,
+            "{told}"
+        );
+    }
 }
 
 #[tokio::test]
