@@ -220,7 +220,7 @@ pub(crate) struct EraseArgs {
     /// The directory of the ceremony, complete.
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: PathBuf,
-    /// The transcript, where it is not in the directory: after a resharing.
+    /// The transcript, where it is not in the directory: after a resharing. If the share is erased, that of the resharing which replaced it.
     #[arg(long, value_name = "FILE")]
     pub(crate) transcript: Option<PathBuf>,
     #[command(flatten)]
@@ -378,6 +378,9 @@ pub(crate) struct AbandonArgs {
     /// The directory of `reshare ready`, if the member got so far: its share is destroyed, too.
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
+    /// Destroy the share although the resharing has come to its end: only if the old committee still has its shares.
+    #[arg(long, requires = "dir")]
+    pub(crate) finished: bool,
 }
 
 fn fingerprint(text: &str) -> Result<String, String> {

@@ -1,13 +1,13 @@
 //! `quorate ceremony erase` and `reshare erase`: secrets that must go are destroyed by way of their sealing keys.
 
+use std::ffi::OsStr;
 use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::keys;
-use quorate_console::output;
+use quorate_console::{keys, output, shell, tell};
 use quorate_dkg::{Purpose, Transcript};
 use quorate_files::keystore::{self, Keystore, PublicKey};
 use quorate_node::started;
@@ -22,7 +22,11 @@ struct Shown {
     already: bool,
 }
 
-/// Destroys the encryption key of a ceremony, after the share that it gave was opened and compared.
+/// Why an encryption key stays whose share does not open.
+const NO_SHARE: &str = "the share's sealing key is gone, and only the encryption key brings the share back (`ceremony recover`). If a \
+                        resharing has replaced it, give that one's transcript with --transcript";
+
+/// Destroys the encryption key of a ceremony, after the share that it gave was opened and compared, or was handed over and is erased.
 pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     let directory = Directory::open(&args.dir).or_fail(Kind::File)?;
     let given = args.transcript.clone();
@@ -35,10 +39,38 @@ pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
         return Err(Failure::new(Kind::Incomplete, error));
     }
     let checked = transcript::read_verified(&file)?;
-    require_safe_share(args, &directory, &checked.transcript)
-        .context("nothing was erased")
-        .or_fail(Kind::File)?;
+    let (share, found) = (directory.share(), &checked.transcript);
+    let is_safe = match is_erased(&share) {
+        true => require_handed_over(&share, found, &file)
+            .context(NO_SHARE)
+            .and_then(|member| require_spent_key(&directory, member, found))
+            .and_then(|()| require_unused(&share)),
+        false => require_safe_share(args, &directory, found),
+    };
+    is_safe.context("nothing was erased").or_fail(Kind::File)?;
     erase(&directory.member.encryption_keystore, json)
+}
+
+/// Requires that the key store which a directory names still has this member's key of its ceremony, and that a later one has no use for it.
+fn require_spent_key(
+    directory: &Directory,
+    member: usize,
+    later: &Transcript,
+) -> anyhow::Result<()> {
+    let path = &directory.member.encryption_keystore;
+    let key = keys::encryption_public(path)?;
+    let own = directory.ceremony.definition().members.get(member);
+    ensure!(
+        own.is_some_and(|own| own.encryption_key == key),
+        "{} is not the key that gave this share",
+        path.display()
+    );
+    let mut members = later.definition.members.iter();
+    ensure!(
+        members.all(|member| member.encryption_key != key),
+        "the resharing encrypts to the same key: give the directory of its share"
+    );
+    Ok(())
 }
 
 /// Requires that the share that a transcript gives this member is in the directory, and opens.
@@ -51,7 +83,9 @@ fn require_safe_share(
         found.definition == *directory.ceremony.definition(),
         "the transcript is that of another ceremony"
     );
-    let public = keys::encryption_public(&directory.member.encryption_keystore)?;
+    let public = keys::encryption_public(&directory.member.encryption_keystore).context(
+        "the directory names its key stores by their places: after a move, `ceremony join` again",
+    )?;
     let mut members = found.definition.members.iter();
     let me = members.position(|member| member.encryption_key == public);
     let me = me.context("the encryption key is no member's")?;
@@ -69,28 +103,59 @@ fn require_safe_share(
 /// Destroys an old share, after the certificate of the hand-over was verified.
 pub(crate) fn old_share(args: &EraseOldArgs, json: bool) -> Result<(), Failure> {
     let checked = transcript::read_verified(&args.transcript)?;
-    require_old_share(args, &checked.transcript)
+    let share = &args.share_keystore;
+    require_handed_over(share, &checked.transcript, &args.transcript)
+        .and_then(|_| require_unused(share))
         .context("nothing was erased")
         .or_fail(Kind::File)?;
-    erase(&args.share_keystore, json)
+    erase(share, json)?;
+    warn_of_encryption_key(share, &args.transcript);
+    Ok(())
 }
 
-fn require_old_share(args: &EraseOldArgs, found: &Transcript) -> anyhow::Result<()> {
-    let (share, transcript) = (args.share_keystore.display(), args.transcript.display());
+/// A share is not gone while the key is there that it was encrypted to.
+fn warn_of_encryption_key(share: &Path, transcript: &Path) {
+    let dir = share.parent().filter(|dir| !dir.as_os_str().is_empty());
+    let Ok(directory) = Directory::open(dir.unwrap_or(Path::new("."))) else {
+        return;
+    };
+    let key = &directory.member.encryption_keystore;
+    if directory.enrolment().is_ok() && !is_erased(key) {
+        let words = ["ceremony", "erase", "--dir"].map(OsStr::new);
+        let files = [
+            directory.path.as_os_str(),
+            OsStr::new("--transcript"),
+            transcript.as_os_str(),
+        ];
+        tell!(
+            "warning: {} still gives this share back. Erase it too:\n  {}",
+            key.display(),
+            shell::command(words.into_iter().chain(files))
+        );
+    }
+}
+
+/// Whether a key store is there, and its sealing key is not.
+pub(super) fn is_erased(path: &Path) -> bool {
+    Keystore::read(path).is_ok_and(|keystore| keystore.is_erased(path))
+}
+
+/// Requires that the transcript in `file` is that of the resharing which has replaced a share, and says which member's that was.
+fn require_handed_over(path: &Path, found: &Transcript, file: &Path) -> anyhow::Result<usize> {
+    let (share, transcript) = (path.display(), file.display());
     let Purpose::Reshare { previous } = &found.definition.purpose else {
         return Err(anyhow!(
             "{transcript} hands nothing over: it is the transcript of a new key"
         ));
     };
-    let PublicKey::Share(key) = Keystore::read(&args.share_keystore)?.public() else {
+    let PublicKey::Share(key) = Keystore::read(path)?.public() else {
         return Err(anyhow!("{share} holds no share"));
     };
     let mut members = previous.members.iter();
-    ensure!(
-        members.any(|member| member.share_key == key),
-        "{share} is no share that {transcript} handed over: perhaps it is the new one"
-    );
-    require_unused(&args.share_keystore)
+    let member = members.position(|member| member.share_key == key);
+    member.with_context(|| {
+        format!("{share} is no share that {transcript} handed over: perhaps it is the new one, or an older one")
+    })
 }
 
 /// Requires that no validator sits with a share: without it none can start.

@@ -245,6 +245,105 @@ fn liars_are_named_and_a_member_is_ready_for_one_list() {
     refused.fails(3, &["ready for another list"]);
 }
 
+#[test]
+fn after_a_resharing_old_keys_go_in_any_order_and_the_new_share_by_no_slip() {
+    let desk = Desk::enrolled(4);
+    let mut old = first_key(&desk, 4);
+    let key = ["--encryption-keystore", "m0/encryption.json"];
+    let join = [
+        "ceremony",
+        "join",
+        "--definition",
+        "ceremony.json",
+        "--dir",
+        "m0/joined",
+    ];
+    desk.ok(
+        &join,
+        &[&key[..], &["--identity-keystore", "m0/identity.json"]].concat(),
+    );
+    let recover = |out| {
+        let recover = [
+            "ceremony",
+            "recover",
+            "--transcript",
+            "transcript.bin",
+            "--out",
+            out,
+        ];
+        desk.run_cheaply(&[&recover[..], &key].concat())
+    };
+    recover("m0/joined").ok();
+    old.shares[0] = "m0/joined/share.json".into();
+    let new = hand_over(&desk, &old, 4, "next", 1);
+
+    let erase_share = || {
+        let erase = [
+            "ceremony",
+            "reshare",
+            "erase",
+            "--share-keystore",
+            &old.shares[0],
+        ];
+        desk.run(&[&erase[..], &["--transcript", &new.transcript]].concat())
+    };
+    let erase_key = ["ceremony", "erase", "--dir", "m0/joined", "--transcript"];
+    let advised = format!("{} {}", erase_key.join(" "), new.transcript);
+    assert!(erase_share().err.contains(&advised));
+    let lost = desk.run(&[&erase_key[..], &["transcript.bin"]].concat());
+    lost.fails(3, &["nothing was erased", "ceremony recover"]);
+    // Another key lies where the directory looks for its own.
+    let own = desk.read("m0/encryption.json");
+    desk.write(
+        "m0/encryption.json",
+        &desk.read("m1/encryption.json"),
+        0o600,
+    );
+    let other = desk.run(&[&erase_key[..], &[&new.transcript]].concat());
+    other.fails(3, &["nothing was erased", "not the key that gave"]);
+    desk.write("m0/encryption.json", &own, 0o600);
+    desk.ok(&erase_key, &[&new.transcript]);
+    assert_eq!(erase_share().err, "");
+    desk.make("m0/back");
+    recover("m0/back").fails(3, &["sealed by"]);
+
+    let abandon = |definition, more: &[&str]| {
+        let abandon = ["ceremony", "reshare", "abandon", "--definition", definition];
+        let key = ["--encryption-keystore", "m0/next/encryption.json"];
+        desk.run(&[&abandon[..], &key, more].concat())
+    };
+    let again = [
+        "ceremony",
+        "reshare",
+        "new",
+        "--name",
+        "next",
+        "--attempt",
+        "1",
+        "--out",
+        "again.json",
+    ];
+    let mut files = vec![
+        "--previous",
+        &old.transcript,
+        "--organiser-keystore",
+        "m0/identity.json",
+    ];
+    let enrolments = [0, 1, 2, 3].map(|member| format!("m{member}/next/enrolment.json"));
+    files.extend(enrolments.iter().flat_map(|file| ["--member", file]));
+    desk.ok(&again, &files);
+    abandon("again.json", &[]).fails(3, &["ready in another resharing"]);
+    abandon("next.json", &["--dir", "m0/next/key"]).fails(3, &["nothing was erased", "--finished"]);
+    let is_sealed = || {
+        desk.names("m0/next/key")
+            .iter()
+            .any(|name| name.ends_with(".sealing"))
+    };
+    assert!(is_sealed());
+    abandon("next.json", &["--dir", "m0/next/key", "--finished"]).ok();
+    assert!(!is_sealed());
+}
+
 /// Once the dealings are public the new committee has the key, whatever becomes of the resharing.
 #[test]
 fn what_an_abandoned_resharing_left_can_be_destroyed() {

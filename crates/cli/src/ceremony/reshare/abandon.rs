@@ -28,7 +28,8 @@ pub(crate) fn run(args: &AbandonArgs, json: bool) -> Result<(), Failure> {
     let ceremony = define::read(&args.definition)?;
     begin(ceremony.clone(), &args.definition)?;
     let me = ready::member(&ceremony, &args.encryption_keystore).or_fail(Kind::File)?;
-    let share = args.dir.as_deref().map(|dir| share(dir, &ceremony));
+    require_no_other(&args.encryption_keystore, &ceremony).or_fail(Kind::File)?;
+    let share = args.dir.as_deref().map(|dir| share(args, dir, &ceremony));
     let share = share.transpose().or_fail(Kind::File)?;
     if share.is_none() && ready::kept(&args.encryption_keystore, &ceremony.id()).exists() {
         let error = anyhow!(
@@ -58,7 +59,7 @@ pub(crate) fn run(args: &AbandonArgs, json: bool) -> Result<(), Failure> {
 }
 
 /// The share that `reshare ready` put into a directory.
-fn share(dir: &Path, ceremony: &Ceremony) -> anyhow::Result<PathBuf> {
+fn share(args: &AbandonArgs, dir: &Path, ceremony: &Ceremony) -> anyhow::Result<PathBuf> {
     ensure!(
         dir.exists(),
         "nothing was erased: there is no {}. A member that has not run `reshare ready` leaves --dir out",
@@ -71,5 +72,28 @@ fn share(dir: &Path, ceremony: &Ceremony) -> anyhow::Result<PathBuf> {
         dir.display()
     );
     erase::require_unused(&directory.share()).context("nothing was erased")?;
+    // This command takes the share first. Only `ceremony erase` leaves it without the encryption key, and that has seen the certificate.
+    let is_finished =
+        directory.transcript().exists() || erase::is_erased(&args.encryption_keystore);
+    ensure!(
+        args.finished || !is_finished || erase::is_erased(&directory.share()),
+        "nothing was erased: this resharing has come to its end, and {} may be all that this member has of the key. If it is given \
+         up all the same, and the old committee has not erased its shares, say so: --finished",
+        directory.share().display()
+    );
     Ok(directory.share())
+}
+
+/// Requires that an encryption key has given no share in another resharing alone, which would stay.
+fn require_no_other(encryption: &Path, ceremony: &Ceremony) -> anyhow::Result<()> {
+    let words = ready::all_kept(encryption)?;
+    match words.first() {
+        Some(other) if !words.contains(&ready::kept(encryption, &ceremony.id())) => Err(anyhow!(
+            "nothing was erased: with {} this member is ready in another resharing, by {}: give that one's definition. If that \
+             file is of an earlier key in the same place, remove it",
+            encryption.display(),
+            other.display()
+        )),
+        _ => Ok(()),
+    }
 }

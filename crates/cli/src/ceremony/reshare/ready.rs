@@ -120,6 +120,25 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Ready> {
 
 /// Where it is kept for which list this member is ready: beside its encryption key, which serves one ceremony.
 pub(super) fn kept(encryption: &Path, ceremony: &CeremonyId) -> PathBuf {
+    let (start, id) = (kept_start(encryption), ceremony.to_hex());
+    encryption.with_file_name(format!("{start}{}.bin", &id[..16]))
+}
+
+/// Those of all ceremonies.
+pub(super) fn all_kept(encryption: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    let (start, folder) = (kept_start(encryption), encryption.with_file_name("."));
+    let failed = || format!("cannot look into {}", folder.display());
+    let mut found = Vec::new();
+    for entry in std::fs::read_dir(&folder).with_context(failed)? {
+        let name = entry.with_context(failed)?.file_name();
+        if name.to_string_lossy().starts_with(&start) {
+            found.push(encryption.with_file_name(name));
+        }
+    }
+    Ok(found)
+}
+
+fn kept_start(encryption: &Path) -> String {
     let name = encryption.file_stem().unwrap_or_default().display();
-    encryption.with_file_name(format!("{name}-ready-{}.bin", &ceremony.to_hex()[..16]))
+    format!("{name}-ready-")
 }
