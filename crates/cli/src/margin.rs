@@ -99,9 +99,7 @@ async fn explain(args: &MarginExplainArgs, endpoint: &str, json: bool) -> Result
         MarginSubject::File(file) => from_file(file)?,
     };
     if let Some(path) = &args.svg {
-        std::fs::write(path, picture)
-            .with_context(|| format!("cannot write {}", path.display()))
-            .or_fail(Kind::File)?;
+        output::write(path, picture.as_bytes())?;
     }
     output::print(json, &facts, Facts::text)?;
     Ok(())

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context;
+use quorate_files::keystore::Keystore;
 use serde::Serialize;
 
 use crate::failure::{Failure, Kind, OrFail};
@@ -32,8 +33,9 @@ pub fn print<T: Serialize>(
     }
 }
 
-/// Writes a file that was asked for, over an older one.
+/// Writes a file that was asked for, over an older one that is no key store.
 pub fn write(path: &Path, content: &[u8]) -> Result<(), Failure> {
+    Keystore::require_none(path).or_fail(Kind::File)?;
     std::fs::write(path, content)
         .with_context(|| format!("cannot write {}", path.display()))
         .or_fail(Kind::File)

@@ -240,6 +240,24 @@ impl Keystore {
         exposed.map_or(Ok(keystore), Err)
     }
 
+    /// Refuses a place for something else where a key store is, whoever may read it.
+    ///
+    /// # Errors
+    /// [`WriteError::Key`].
+    pub fn require_none(path: &Path) -> Result<(), WriteError> {
+        // A pipe or a terminal would be waited for.
+        let read = path
+            .is_file()
+            .then(|| read_with_mode(path, KEYSTORE_BYTES_MAX));
+        let parses = |bytes: &[u8]| Self::parse(text_of(bytes, path)?.as_bytes(), path);
+        match read {
+            Some(Ok((bytes, _))) if parses(&bytes).is_ok() => Err(WriteError::Key {
+                path: path.to_owned(),
+            }),
+            _ => Ok(()),
+        }
+    }
+
     /// Parses the text of the file at `path`.
     ///
     /// # Errors

@@ -32,6 +32,12 @@ pub enum WriteError {
         /// The file.
         path: PathBuf,
     },
+    /// The file is a key store.
+    #[error("{} is a key store, and is not written over: choose another place", path.display())]
+    Key {
+        /// The file.
+        path: PathBuf,
+    },
     /// The operating system refused.
     #[error("cannot write {}: {source}", path.display())]
     Io {

@@ -103,9 +103,7 @@ fn write_page(options: &SimOptions, summary: &Summary, file: &Path) -> Result<()
     let failed = summary.failures.first().map(|failure| failure.seed);
     let seed = failed.unwrap_or(options.seeds.start);
     let page = page::page(&record_seed(options, seed)).context("the recording is no JSON")?;
-    std::fs::write(file, page)
-        .with_context(|| format!("cannot write {}", file.display()))
-        .map_err(|error| Failure::new(Kind::File, error))?;
+    output::write(file, page.as_bytes())?;
     tell!("seed {seed} is drawn in {}", file.display());
     Ok(())
 }

@@ -17,6 +17,7 @@ use quorate_console::output;
 use quorate_console::trust::Trust;
 use quorate_dkg::Purpose;
 use quorate_files::genesis_file;
+use quorate_files::keystore::Keystore;
 use quorate_files::{Audience, Existing, write_file};
 use quorate_rpc::beacon::v1::GetBeaconRequest;
 use quorate_sync::Term;
@@ -366,6 +367,7 @@ fn seat(args: &SeatArgs, json: bool) -> Result<(), Failure> {
     let names = names(&next, args.rules.unwrap_or(RulesNumber::NEWEST));
     let seat = Seat::sign(member, &share, &names);
     let text = serde_json::to_string_pretty(&seat).or_fail(Kind::Other)?;
+    Keystore::require_none(&args.out).or_fail(Kind::File)?;
     let consent = quorate_files::seat::write(&args.share_keystore, &names).or_fail(Kind::File)?;
     write_file(
         &args.out,

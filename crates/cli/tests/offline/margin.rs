@@ -67,6 +67,30 @@ fn a_picture_has_three_lines_twice_for_each_feed() {
 }
 
 #[test]
+fn a_picture_replaces_an_older_one_and_no_key() {
+    let desk = Desk::new();
+    let passphrase = [("QUORATE_PASSPHRASE_FILE", "passphrase")];
+    let made = desk.run_in(
+        &passphrase,
+        &["keys", "new", "--out", ".", "--scrypt-log2", "10"],
+    );
+    assert_eq!(made.code, Some(0), "{}", made.err);
+    let key = std::fs::read_to_string(desk.path("identity.json")).unwrap();
+    desk.write("copy.json", &key, 0o644);
+    for file in ["identity.json", "copy.json"] {
+        let ran = explain(&desk, "holds", &["--svg", file]);
+        assert_eq!(ran.code, Some(3), "{}", ran.err);
+        assert!(ran.err.contains("is a key store"), "{}", ran.err);
+        assert_eq!(std::fs::read_to_string(desk.path(file)).unwrap(), key);
+    }
+    desk.write("older.svg", "<svg/>", 0o644);
+    assert_eq!(
+        explain(&desk, "holds", &["--svg", "older.svg"]).code,
+        Some(0)
+    );
+}
+
+#[test]
 fn files_that_make_no_sense_are_refused_with_what_is_wrong() {
     let desk = Desk::new();
     let good = docs("examples/margin/holds.toml");
