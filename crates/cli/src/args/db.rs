@@ -16,7 +16,7 @@ pub(crate) enum DbCommand {
     Prune(DbPruneArgs),
     /// Writes headers and certificates, and the state if wanted, into one file that proves itself.
     Export(DbExportArgs),
-    /// Reads the certificates of such a file into an empty data directory; everything in it is verified. The validator then
+    /// Reads the certificates of such a file into a data directory without a store; everything in it is verified. The validator then
     /// joins the others as one that was away, and fetches no history that it has.
     Import(DbImportArgs),
 }

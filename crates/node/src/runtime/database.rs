@@ -74,8 +74,12 @@ pub enum DatabaseError {
         /// The directory.
         path: PathBuf,
     },
-    /// Something is in a directory that must be empty.
-    #[error("{}: only an empty or new data directory takes an import", path.display())]
+    /// A store is in a directory that must have none.
+    #[error(
+        "{} has a store, and takes no import: move `log`, `tables.redb` and `store-id` out of it. Leave the rest, for the only \
+         copy of the share may be there",
+        path.display()
+    )]
     NotEmpty {
         /// The directory.
         path: PathBuf,

@@ -17,7 +17,7 @@ use super::pruning::Segments;
 use super::room::Room;
 
 /// File with the random part of the store's identity.
-const IDENTITY_FILE: &str = "store-id";
+pub(super) const IDENTITY_FILE: &str = "store-id";
 /// File with the tables.
 pub(crate) const TABLES_FILE: &str = "tables.redb";
 /// Directory with the log.

@@ -1,4 +1,4 @@
-//! Reading such a file back: to check it, or into an empty data directory.
+//! Reading such a file back: to check it, or into a data directory without a store.
 
 use std::fs::File;
 use std::io::{BufReader, Read};
@@ -11,18 +11,22 @@ use quorate_types::{
     Blake3, Certificate, ChainId, CodecError, Decode, DomainTag, EpochProof, Genesis, Hash32,
     Height, IdentityKey, Reader, StateKey,
 };
+use tempfile::TempPath;
 
 use super::super::archive::history::put_completed;
 use super::super::archive::stored::{put_below, put_certificate};
 use super::super::error::NodeError;
-use super::super::store;
+use super::super::store::{self, IDENTITY_FILE, LOG_DIRECTORY, TABLES_FILE};
 use super::export::{CERTIFICATE_BYTES, HEAD_BYTES, MAGIC, MAGIC_VOUCHED, after};
 use super::{
-    Chain, DatabaseError, Directory, Fault, Progress, WORDS_BYTES_MAX, Words, put_imported_words,
+    Chain, DatabaseError, Directory, Fault, Progress, WORDS_BYTES_MAX, Words, in_use,
+    put_imported_words,
 };
 
 /// Most bytes of a chunk of the state that are read: far more than are written.
 const CHUNK_BYTES_MAX: u32 = 64 << 20;
+/// How the name of the directory begins in which tables are made. The next import removes that of one that was killed.
+const UNFINISHED: &str = ".import-";
 
 /// What is in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,9 +102,9 @@ pub fn read_state(
     Ok(state)
 }
 
-/// Reads the certificates of a file into the empty data directory of a validator, which then holds the chain's history and no
-/// state: it joins the others like one that was away, and fetches no history that it has. Everything in the file is verified.
-/// The directory appears whole or not at all.
+/// Reads the certificates of a file into a data directory without a store, which then holds the chain's history and no state: its
+/// validator joins the others like one that was away, and fetches no history that it has. Everything in the file is verified.
+/// The tables appear whole or not at all, and what else is there stays.
 ///
 /// # Errors
 /// [`DatabaseError`].
@@ -110,28 +114,42 @@ pub fn import(
     file: &Path,
     progress: Progress<'_>,
 ) -> Result<FileSummary, DatabaseError> {
+    let path = directory.path;
+    let names = [IDENTITY_FILE, TABLES_FILE, LOG_DIRECTORY];
+    if names.iter().any(|name| path.join(name).exists()) {
+        return Err(DatabaseError::NotEmpty {
+            path: path.to_owned(),
+        });
+    }
+    let is_new = !path.exists();
+    let imported = fill(directory, file, progress);
+    if imported.is_err() && is_new {
+        // Best effort: an empty directory does no harm.
+        let _ = std::fs::remove_dir(path);
+    }
+    imported
+}
+
+fn fill(
+    directory: &Directory<'_>,
+    file: &Path,
+    progress: Progress<'_>,
+) -> Result<FileSummary, DatabaseError> {
     let failed = |source| DatabaseError::Io {
         path: directory.path.to_owned(),
         source,
     };
-    match std::fs::read_dir(directory.path) {
-        Ok(mut entries) => {
-            if entries.next().is_some() {
-                return Err(DatabaseError::NotEmpty {
-                    path: directory.path.to_owned(),
-                });
-            }
+    store::create_directory(directory.path).map_err(failed)?;
+    for entry in std::fs::read_dir(directory.path).map_err(failed)? {
+        let entry = entry.map_err(failed)?;
+        let is_import = entry.file_name().to_string_lossy().starts_with(UNFINISHED);
+        if is_import && !in_use(&entry.path()).map_err(failed)? {
+            std::fs::remove_dir_all(entry.path()).map_err(failed)?;
         }
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
-        Err(error) => return Err(failed(error)),
     }
-    let parent = match directory.path.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => parent,
-        _ => Path::new("."),
-    };
     let unfinished = tempfile::Builder::new()
-        .prefix(".import-")
-        .tempdir_in(parent)
+        .prefix(UNFINISHED)
+        .tempdir_in(directory.path)
         .map_err(failed)?;
     let genesis = directory.genesis;
     let tables = store::create_tables(unfinished.path(), directory.owner())?;
@@ -150,12 +168,14 @@ pub fn import(
     put_imported_words(&mut batch, words);
     tables.commit(&batch).map_err(NodeError::Tables)?;
     drop(tables);
-    std::fs::rename(unfinished.path(), directory.path).map_err(failed)?;
-    // It has another name now.
-    let _ = unfinished.keep();
-    File::open(parent)
-        .and_then(|parent| parent.sync_all())
-        .map_err(failed)?;
+    // The first alone is a store with nothing in it. Neither replaces what a validator has made meanwhile.
+    for name in [IDENTITY_FILE, TABLES_FILE] {
+        let made = TempPath::try_from_path(unfinished.path().join(name)).map_err(failed)?;
+        let moved = made.persist_noclobber(directory.path.join(name));
+        moved.map_err(|refused| failed(refused.error))?;
+        let synced = File::open(directory.path).and_then(|directory| directory.sync_all());
+        synced.map_err(failed)?;
+    }
     Ok(summary)
 }
 

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use quorate_files::config::Pruning;
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::Position;
-use quorate_types::{Genesis, GenesisError, Height, Round};
+use quorate_types::{Genesis, Height, Round, ValidatorIndex};
 
 use super::super::archive::{Archive, ArchiveBatch, outcomes};
 use super::super::blocks::BlockIndex;
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
-use super::super::{recovery, store, term};
+use super::super::{recovery, store};
 use super::{DatabaseError, Directory, Progress};
 
 /// What pruning dropped.
@@ -60,14 +60,8 @@ pub fn prune(
         log_bytes: (before.0, before.0),
         tables_bytes: (before.1, before.1),
     };
-    // Who has left may tidy up as well.
-    let (sitting, _) = term::present(directory.path, directory.genesis)?;
-    let first = directory.genesis.committee().map_err(GenesisError::from);
-    let first = first.map_err(NodeError::Genesis)?;
-    let me = [sitting, first]
-        .iter()
-        .find_map(|committee| committee.index_of(&directory.identity));
-    let me = me.ok_or(NodeError::Keys(quorate_validator::KeyError::NotMember))?;
+    // Nobody asks for own blocks here, and who has left may tidy up as well.
+    let me = ValidatorIndex(0);
     let blocks = BlockIndex::new(me, wal.reader(), floor.round, opened.segments);
     let from = prune_tables(
         directory.genesis,

@@ -249,7 +249,10 @@ fn certificates(
     progress: Progress<'_>,
 ) -> Result<Good, Fault> {
     let mut ranges = Vec::new();
-    ranges.extend(stored_below(tables)?);
+    // The gap may be filled by now.
+    let is_within =
+        |&(from, to): &(Height, Height)| restored.lowest <= from && to <= restored.certified;
+    ranges.extend(stored_below(tables)?.filter(|below| !is_within(below)));
     ranges.push((restored.lowest, restored.certified));
     let mut checked = 0;
     let mut note = None;
@@ -375,13 +378,12 @@ fn state(directory: &Directory<'_>, tables: &Tables, restored: Restored) -> Resu
     };
     let height = head.height;
     commits(&head, &restored.tail)?;
-    let entries = Archive::state_entries(tables)?;
-    let checked = entries.len() as u64;
-    let entries = entries.into_iter();
+    let entries = Archive::state_entries(tables)?.into_iter();
     let ledger = Ledger::restore(directory.genesis, head, restored.history, entries)?;
     ledger.snapshot().check_conservation()?;
     Ok(Good {
-        checked,
+        // The tables lack what is still as the genesis has it.
+        checked: ledger.snapshot().entries().count() as u64,
         note: Some(format!("at height {height}")),
     })
 }

@@ -150,13 +150,14 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
     let checks = verify(&committee, &data).unwrap();
     assert_good(&checks);
     let file = committee.directory.path().join("looked-into.export");
-    export(&committee, &file).unwrap();
+    let exported = export(&committee, &file).unwrap();
     assert!(content(&data) == before, "nothing is changed");
     assert!(checked(&checks, Part::Certificates) >= HEIGHTS / 2);
     assert!(checked(&checks, Part::Log) > checked(&checks, Part::Blocks));
     assert!(checked(&checks, Part::Blocks) > 100);
     assert_eq!(checked(&checks, Part::Receipts), 5);
-    assert!(checked(&checks, Part::State) > 0);
+    assert_eq!(checked(&checks, Part::State), exported.state_entries);
+    assert!(exported.state_entries > 0);
 
     let key = 7u64.to_be_bytes();
     for (table, part, name) in [
@@ -475,12 +476,6 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
     }
     refuse(bytes[..bytes.len() - 1].to_vec());
     refuse([&bytes[..], &[0]].concat());
-    let left = std::fs::read_dir(committee.directory.path()).unwrap();
-    let left = left.filter(|entry| {
-        let name = entry.as_ref().unwrap().file_name();
-        name.to_str().unwrap().starts_with(".import")
-    });
-    assert_eq!(left.count(), 0, "nothing is left of what was refused");
 
     // A validator that lost everything takes the history from the file and joins the others.
     let data = committee.data_dir(3);
@@ -491,10 +486,18 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
         "{taken:?}"
     );
     std::fs::remove_dir_all(&data).unwrap();
+    // The new disk is somewhere else, and has what was saved of the old one.
+    let elsewhere = tempfile::tempdir().unwrap();
+    let saved = elsewhere.path().join("keys");
+    std::fs::create_dir(&saved).unwrap();
+    let killed = elsewhere.path().join(".import-killed");
+    std::fs::create_dir(&killed).unwrap();
+    std::os::unix::fs::symlink(elsewhere.path(), &data).unwrap();
     assert_eq!(
         database::import(&place, &file, &mut |_, _, _| ()).unwrap(),
         written
     );
+    assert!(saved.exists() && !killed.exists());
     let checks = database::verify(&place, &mut |_, _, _| ()).unwrap();
     assert_good(&checks);
     assert_eq!(checked(&checks, Part::Certificates), written.to.0);
@@ -513,10 +516,16 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
     };
     let node = Node::start_how(committee.config(3), committee.secrets(3), how).await;
     let joined = super::committee::Seat::new(node.unwrap());
-    until("the history is served", || async { joined.serves(1).await }).await;
+    until("the history is served, without a gap", || async {
+        joined.serves(1).await && joined.serves(written.to.0 + 1).await
+    })
+    .await;
     members.push(joined);
     stop_all(members).await;
     let checks = database::verify(&place, &mut |_, _, _| ()).unwrap();
     assert_good(&checks);
-    assert!(checked(&checks, Part::Certificates) > written.to.0);
+    let again = committee.directory.path().join("again.export");
+    let all = database::export(&place, &again, false, &mut |_, _, _| ()).unwrap();
+    assert!(all.to > written.to);
+    assert_eq!(checked(&checks, Part::Certificates), all.to.0);
 }
