@@ -14,7 +14,7 @@ use quorate_files::{Audience, Existing, WriteError, write_file};
 use quorate_types::{CeremonyId, EncryptionKey, Epoch, IdentityKey, ThresholdKey};
 use rand_core::CryptoRng;
 
-use crate::started;
+use crate::started::{self, Runner};
 
 /// Directory in the data directory.
 const DIRECTORY: &str = "keys";
@@ -155,21 +155,21 @@ impl Kept {
     pub(crate) fn forget_used(
         &self,
         own: &[ThresholdKey],
-        present: Epoch,
+        runner: Runner<'_>,
     ) -> Result<(), KeystoreError> {
         self.destroy(SHARE, |path, key| {
-            !started::has_mark(path) || is_needed(path, key, own, present)
+            !started::has_mark(path) || is_needed(path, key, own, runner)
         })?;
-        self.forget_encryption(&[], present)
+        self.forget_encryption(&[], runner.committee.epoch())
     }
 
-    /// Destroys all shares but these, and those that the validator has run with after the present epoch.
+    /// Destroys all shares but these, those of other validators, and those that this one has run with after the present epoch.
     pub(crate) fn forget_shares(
         &self,
         but: &[ThresholdKey],
-        present: Epoch,
+        runner: Runner<'_>,
     ) -> Result<(), KeystoreError> {
-        self.destroy(SHARE, |path, key| is_needed(path, key, but, present))
+        self.destroy(SHARE, |path, key| is_needed(path, key, but, runner))
     }
 
     /// Destroys the encryption keys that were made for epochs up to the present one, but these. Who stands by, or runs on an old copy of
@@ -303,10 +303,9 @@ fn list(directory: &Path, kind: &str) -> Vec<(PathBuf, PublicKey)> {
     stores.collect()
 }
 
-/// Whether a share is one of these, or of a term after the present one.
-fn is_needed(path: &Path, key: PublicKey, wanted: &[ThresholdKey], present: Epoch) -> bool {
-    matches!(key, PublicKey::Share(key) if wanted.contains(&key))
-        || started::has_run_after(path, present)
+/// Whether a share is one of these, or not this validator's to destroy.
+fn is_needed(path: &Path, key: PublicKey, wanted: &[ThresholdKey], runner: Runner<'_>) -> bool {
+    matches!(key, PublicKey::Share(key) if wanted.contains(&key)) || runner.must_spare(path)
 }
 
 /// Whether an encryption key was made for this epoch or an earlier one, by the name of its key store.

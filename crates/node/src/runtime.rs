@@ -321,7 +321,12 @@ impl Node {
         let (tables, wal) = (&opened.tables, &mut opened.wal);
         let of = term.as_ref();
         // Whoever has run with this share, and not from this store, may have said what it does not know. So has a rival.
-        let told_lost = lost_disk || had_rival;
+        let mut told_lost = lost_disk || had_rival;
+        // With a share that it has not run with it has proposed nothing.
+        let is_used = how.marked && started::has_mark(&config.share_keystore);
+        if is_used && term::inherits_loss(of, tables, wal, &restored)? {
+            told_lost = started::keep_loss(&config, true)?;
+        }
         let mut begun = term::enter(&committee, of, me, tables, wal, &restored, told_lost || ran)?;
         if let (Begun::Missing, Some(term)) = (begun, of)
             && term::reach(&genesis, &own, term, tables, wal)?

@@ -55,6 +55,16 @@ impl Runner<'_> {
         let is_over = |mark: &str| epoch_in(mark).is_none_or(|last| last < self.committee.epoch());
         read(share).is_ok_and(|mark| self.may_own(&mark) && is_over(&mark))
     }
+
+    /// Whether a share is another's, or has served after the present epoch, or may be: the data directory is another's or an old copy then.
+    #[inline]
+    pub(crate) fn must_spare(self, share: &Path) -> bool {
+        let is_later = |mark: &str| epoch_in(mark) > Some(self.committee.epoch());
+        match read(share) {
+            Ok(mark) => !self.may_own(&mark) || is_later(&mark),
+            Err(error) => error.kind() != ErrorKind::NotFound,
+        }
+    }
 }
 
 /// Why a validator may not start, or whether it has ever started is not known.
@@ -104,15 +114,6 @@ pub(crate) fn has_run(config: &Config, epoch: Epoch) -> bool {
     epoch_in(&mark).is_none_or(|last| last >= epoch)
 }
 
-/// Whether a validator has run with a share after this epoch, or may have: its data directory is an old copy then.
-#[inline]
-pub(crate) fn has_run_after(share: &Path, epoch: Epoch) -> bool {
-    match read(share) {
-        Ok(mark) => epoch_in(&mark).is_some_and(|last| last > epoch),
-        Err(error) => error.kind() != ErrorKind::NotFound,
-    }
-}
-
 /// Whether the disk is lost: by the operator's word now (`told`), or at a start that ended before the log had it. To be called before
 /// the store is opened, which makes an empty directory look used. [`mark`] takes the word away.
 #[inline]
@@ -136,16 +137,11 @@ pub(crate) fn keep_loss(config: &Config, told: bool) -> Result<bool, StartedErro
 pub(crate) fn mark(config: &Config, runner: Runner<'_>) -> Result<(), StartedError> {
     let present = runner.committee.epoch();
     let before = read(&config.share_keystore).ok();
-    // A store that is lost or old begins in an earlier term than the share has served in. Where nobody knows the last one, any may be.
-    let epoch = match before.filter(|mark| runner.may_own(mark)) {
-        Some(mark) if says_lost(&mark) => epoch_in(&mark),
-        Some(mark) => epoch_in(&mark).or(Some(present)),
-        None => Some(present),
-    };
-    let epoch = epoch.map_or_else(String::new, |last| {
-        format!("{EPOCH}{}\n", last.max(present))
-    });
-    let text = format!("{TEXT}{epoch}{VALIDATOR}{}\n", runner.name());
+    // A store that is lost or old begins in an earlier term than the share has served in.
+    let last = before.filter(|mark| runner.may_own(mark));
+    let epoch = last.and_then(|mark| epoch_in(&mark));
+    let epoch = epoch.map_or(present, |last| last.max(present));
+    let text = format!("{TEXT}{EPOCH}{epoch}\n{VALIDATOR}{}\n", runner.name());
     write_changed(&mark_of(&config.share_keystore), text.as_bytes())?;
     if let Ok(share) = std::fs::canonicalize(&config.share_keystore) {
         write_changed(&config.data_dir.join(SHARE), share.as_os_str().as_bytes())?;

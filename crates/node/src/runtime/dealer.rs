@@ -346,13 +346,14 @@ impl Dealer {
         };
         *self.shared.next_share() = Some(copy_share(&share));
         remember(&self.shared.data_dir, &ceremony.seats)?;
-        let (shares, present) = (
-            [self.share.public_key(), *wanted],
-            self.shared.committee.epoch(),
-        );
-        self.kept.forget_shares(&shares, present)?;
+        let runner = Runner {
+            committee: &self.shared.committee,
+            identity: &seat.identity,
+        };
+        let shares = [self.share.public_key(), *wanted];
+        self.kept.forget_shares(&shares, runner)?;
         self.kept
-            .forget_encryption(&[seat.encryption_key], present)?;
+            .forget_encryption(&[seat.encryption_key], runner.committee.epoch())?;
         Ok(Some(share))
     }
 

@@ -127,7 +127,7 @@ pub enum NodeError {
     /// The data directory has keys that another identity has made.
     #[error(
         "{} has keys of the identity {owner}, and this validator has another one: correct `identity_keystore` or `data_dir` in the \
-         configuration",
+         configuration. A new identity needs a data directory of its own",
         path.display()
     )]
     OtherIdentity {

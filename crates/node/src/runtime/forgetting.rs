@@ -44,8 +44,8 @@ pub(super) fn forget_old_shares(
     own: Option<(ThresholdKey, Option<EncryptionKey>)>,
 ) -> Result<(), KeystoreError> {
     let ((own, opener), present) = (own.unzip(), runner.committee.epoch());
-    kept.forget_shares(own.as_slice(), present)?;
-    kept.founding().forget_used(own.as_slice(), present)?;
+    kept.forget_shares(own.as_slice(), runner)?;
+    kept.founding().forget_used(own.as_slice(), runner)?;
     // What opened those is of no more use either.
     kept.forget_encryption(opener.flatten().as_slice(), present)?;
     let Ok(named) = config.read_again() else {

@@ -19,9 +19,9 @@ use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::Wal;
 use quorate_sync::{Root, Term};
 use quorate_types::{
-    Committee, Decode, Encode, Epoch, Genesis, GenesisError, IdentityKey, ValidatorIndex,
+    Committee, Decode, Encode, Epoch, Genesis, GenesisError, IdentityKey, Round, ValidatorIndex,
 };
-use quorate_validator::Carried;
+use quorate_validator::{Carried, Record};
 
 use super::archive::{Restored, put_replay_from};
 use super::blocks::forget_all;
@@ -184,6 +184,27 @@ pub(crate) enum Begun {
     Now,
     /// Not yet: the node must join.
     Missing,
+}
+
+/// Whether the log's term has ended, here or elsewhere, while the validator was lost. It has never learnt then whether it had gone on to
+/// this one, and proposed there.
+#[inline]
+pub(crate) fn inherits_loss(
+    term: Option<&Term>,
+    tables: &Tables,
+    wal: &Wal<AnyDisk>,
+    restored: &Restored,
+) -> Result<bool, NodeError> {
+    if term.is_none() || entered(tables)? == term.map(|term| term.committee.epoch()) {
+        return Ok(false);
+    }
+    // Blocks need not be decoded for that.
+    let (loss, bound) = (Record::Lost, Record::ProposedPast { round: Round(0) });
+    let mut lost = false;
+    wal.replay(restored.replay_from, |record| {
+        lost = record.kind == loss.kind() || (lost && record.kind != bound.kind());
+    })?;
+    Ok(lost)
 }
 
 /// Begins a term in the store, once, if the state that it begins with is there: of what the log holds until now nothing counts

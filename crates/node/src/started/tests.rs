@@ -115,7 +115,9 @@ fn a_lost_store_does_not_make_a_share_younger() {
         assert!(keep_loss(&config, true).unwrap());
         check(&config, false).expect("the operator has said so");
         mark(&config, ada(&committee(0))).unwrap();
-        assert!(has_run(&config, Epoch(3)), "{last:?}");
+        // Where the mark cannot tell, the log does.
+        assert_eq!(has_run(&config, Epoch(3)), last.is_some());
+        assert!(!ada(&committee(0)).has_spent(&config.share_keystore));
         assert!(!keep_loss(&config, false).unwrap());
     }
 }

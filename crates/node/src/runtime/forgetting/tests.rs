@@ -92,6 +92,13 @@ fn an_old_copy_of_the_store_destroys_no_later_share() {
 }
 
 #[test]
+fn a_share_in_the_store_is_erased_by_its_own_validator_alone() {
+    let home = Home::new();
+    home.leave(bo(&committee(5)));
+    assert!(kept::opens(&home.share).is_some());
+}
+
+#[test]
 fn keys_are_of_the_identity_that_has_made_them() {
     let home = Home::new();
     require_own_keys(&home.config, &kept::identity(&home.config).unwrap()).unwrap();

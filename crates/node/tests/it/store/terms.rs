@@ -248,6 +248,47 @@ async fn metrics_tell_where_the_chain_stands_before_the_first_commit_of_a_term()
     stop_all(vec![seat]).await;
 }
 
+/// A backup of the first term is restored. The operator says so once, and the validator may have proposed in the second.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_loss_outlasts_the_term_in_which_it_was_told() {
+    let change = Change::new(142, Execution::Ledger);
+    change.end_without_certificate(&[0, 1, 2]).await;
+    for (index, lost_disk, next_share, asks) in [
+        (0, true, "share", "3 of 3 peers"),
+        (1, false, "share", "2 of 3 peers"),
+        (2, true, "fresh", "2 of 3 peers"),
+    ] {
+        let start = async |share: &str, lost_disk| {
+            let mut config = change.config(index);
+            config.share_keystore = config.data_dir.join(share);
+            let how = StartOptions {
+                marked: true,
+                lost_disk,
+                ..StartOptions::default()
+            };
+            let node = Node::start_how(config, change.committee.secrets(index), how);
+            Seat::new(node.await.unwrap())
+        };
+        let term = change.committee.data_dir(index).join("term");
+        let second = std::fs::read(&term).unwrap();
+        std::fs::remove_file(&term).unwrap();
+        let seat = start("share", lost_disk).await;
+        assert_eq!(seat.node.epoch(), Epoch(0));
+        stop_all(vec![seat]).await;
+
+        std::fs::write(&term, second).unwrap();
+        let seat = start(next_share, false).await;
+        assert_eq!(seat.node.epoch(), Epoch(1));
+        until("it waits for peers", || async {
+            seat.status().await.waits_for.contains(" peers")
+        })
+        .await;
+        let waits_for = seat.status().await.waits_for;
+        assert!(waits_for.contains(asks), "{index}: {waits_for}");
+        stop_all(vec![seat]).await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_misses_the_end_of_a_term_finds_its_way_to_the_next() {
     let change = Change::new(50, Execution::Ledger);
