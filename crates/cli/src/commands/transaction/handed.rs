@@ -194,10 +194,10 @@ impl Handed<'_> {
     /// The failure for a receipt with this code.
     pub(super) fn rejected(&self, height: u64, code: RejectCode) -> Failure {
         let failure = rejected(&self.signed.id, height, code);
-        // A transaction's id is also that of its bare bytes, and of a copy that names another key. A number ahead can be ordered too early.
+        // A transaction's id is also that of its bare bytes, and of a copy that names another key. Any can be ordered too early, or twice.
         let may_be_of_a_copy = match code {
             RejectCode::KeyScope | RejectCode::BadEncoding => !self.signed.is_operation,
-            RejectCode::BadSequence => self.signing.sequence.is_some(),
+            RejectCode::BadSequence => true,
             _ => failure.kind() == Kind::InDoubt,
         };
         let failure = if may_be_of_a_copy {

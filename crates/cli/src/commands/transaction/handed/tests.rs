@@ -155,8 +155,7 @@ async fn a_receipt_that_a_liar_can_bring_about_leaves_a_payment_in_doubt() {
         (RejectCode::FalseBlock, Kind::InDoubt),
         (RejectCode::KeyScope, Kind::InDoubt),
         (RejectCode::BadEncoding, Kind::InDoubt),
-        // Its number was the next one, so another transaction has taken it.
-        (RejectCode::BadSequence, Kind::Rejected),
+        (RejectCode::BadSequence, Kind::InDoubt),
         (RejectCode::InsufficientFree, Kind::Rejected),
     ] {
         let rejected = async |handed: &Handed<'_>| handed.rejected(9, code);
