@@ -33,7 +33,7 @@ const CHUNK: usize = 512;
 /// Quote atoms behind each of these, more than any position takes.
 const BACKING: u128 = 1 << 80;
 
-/// Who owns the other side of everything. Nobody has this key.
+/// Who owns the other side of everything. Anybody can sign for this key, so what the chain has of its accounts is left out.
 const OTHERS: IdentityKey = IdentityKey([0; 32]);
 
 /// The copy.
@@ -214,7 +214,10 @@ impl Entries {
                 self.instruments.insert(id, Decode::from_bytes(bytes)?);
             }
             EntryKey::Account(id) => {
-                self.accounts.insert(id, Decode::from_bytes(bytes)?);
+                let account = Account::from_bytes(bytes)?;
+                if account.owner != OTHERS {
+                    self.accounts.insert(id, account);
+                }
             }
             EntryKey::Asset(id) => {
                 self.assets.insert(id, Decode::from_bytes(bytes)?);
@@ -226,6 +229,12 @@ impl Entries {
 
     /// The same as a whole market, in which everything adds up.
     fn balanced(mut self, facts: Facts) -> Vec<(EntryKey, Vec<u8>)> {
+        let is_known = |id: &AccountId| self.accounts.contains_key(id);
+        self.rest.retain(|(key, _)| match key {
+            EntryKey::Budget(key) => is_known(&key.account) && is_known(&key.venue),
+            EntryKey::Cancels(key) => is_known(&key.account),
+            _ => true,
+        });
         let others = self.others(facts);
         self.accounts.extend(others);
         for (id, instrument) in &mut self.instruments {
@@ -250,11 +259,6 @@ impl Entries {
             }
         }
         let mut entries = self.rest;
-        let is_known = |id: &AccountId| self.accounts.contains_key(id);
-        entries.retain(|(key, _)| match key {
-            EntryKey::Budget(key) => is_known(&key.account) && is_known(&key.venue),
-            _ => true,
-        });
         let instruments = self.instruments.iter();
         entries.extend(instruments.map(|(id, of)| (EntryKey::Instrument(*id), of.to_bytes())));
         let accounts = self.accounts.iter();

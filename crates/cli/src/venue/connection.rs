@@ -175,7 +175,12 @@ impl Connection {
             Request::Login(signed) => Begun::Done(self.log_in(&signed).await.map(|()| json!("ok"))),
             Request::Subscribe(channels) => match self.subscribe(&channels) {
                 Ok(()) => {
-                    let new = channels.into_iter().map(|channel| (channel, None));
+                    // Each is told whole: once, however often it is named.
+                    let mut named = BTreeSet::new();
+                    let new = channels
+                        .into_iter()
+                        .filter(|channel| named.insert(*channel));
+                    let new = new.map(|channel| (channel, None));
                     Begun::Following(self.missed(new.collect()).await?)
                 }
                 Err(refusal) => Begun::Done(Err(refusal)),

@@ -1,6 +1,6 @@
 //! Brings batches to the chain, and back what became of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,12 +24,14 @@ use tonic::Streaming;
 use tracing::{debug, warn};
 
 use super::desk::Input;
-use super::endpoints::Endpoints;
+use super::endpoints::{Endpoints, STALL, whole};
 
 /// How often to look for batches of which no event came: those that were rejected have none.
 const POLL: Duration = Duration::from_millis(500);
 /// How long after a batch was handed in to ask for it without an event, and how long an answer may take.
 const PATIENCE: Duration = Duration::from_secs(1);
+/// What a validator owes for a batch.
+const RECEIPT: &str = "receipt of a batch";
 
 pub(super) struct Courier {
     pub(super) endpoints: Endpoints,
@@ -55,15 +57,19 @@ impl Courier {
     /// Serves with one validator, until it fails or the venue has stopped.
     async fn serve(&mut self) -> Result<(), Failure> {
         let client = self.endpoints.client().await?;
-        let mut events = self.follow(&client).await?;
+        let mut events = whole(self.follow(&client)).await?;
         let mut poll = interval(POLL);
         // Questions are many and take a while: batches do not wait for them.
-        let mut asked = JoinSet::new();
+        let (mut asked, mut open) = (JoinSet::new(), BTreeSet::new());
+        // When the venue last wanted each batch handed in. It goes on with that until one has ended, or is taken back.
+        let mut wanted = BTreeMap::new();
         loop {
             let due = tokio::select! {
                 batches = self.batches.recv() => match batches {
                     Some(batches) => {
-                        self.hand_in(&client, batches).await?;
+                        let ids: Vec<Hash32> = batches.iter().map(|batch| batch.operation.id()).collect();
+                        wanted.extend(ids.iter().map(|id| (*id, Instant::now())));
+                        whole(self.hand_in(&client, &ids, batches)).await?;
                         Vec::new()
                     }
                     None => return Ok(()),
@@ -74,6 +80,8 @@ impl Courier {
                 }
                 Some(answer) = asked.join_next() => {
                     let (id, outcome) = answer.context("a task panicked")?;
+                    open.remove(&id);
+                    self.endpoints.note(matches!(outcome, Ok(Some(_))), RECEIPT)?;
                     self.take(id, outcome).await;
                     Vec::new()
                 }
@@ -81,14 +89,17 @@ impl Courier {
                     // Orders expire, and what nobody has heard of is handed in again.
                     let _ = self.desk.send(Input::Tick).await;
                     let now = Instant::now();
+                    wanted.retain(|_, when| now - *when < STALL / 3);
+                    self.under_way.retain(|id, _| wanted.contains_key(id));
+                    self.endpoints.note(self.under_way.is_empty(), RECEIPT)?;
                     let late = self.under_way.iter().filter(|(_, when)| **when <= now);
                     late.map(|(id, _)| *id).collect()
                 }
             };
-            for id in due {
+            for id in due.into_iter().filter(|id| open.insert(*id)) {
                 self.under_way.insert(id, Instant::now() + PATIENCE);
                 let (client, trust) = (client.clone(), self.trust.clone());
-                asked.spawn(async move { (id, ask(&client, &trust, id).await) });
+                asked.spawn(async move { (id, whole(ask(&client, &trust, id)).await) });
             }
         }
     }
@@ -137,14 +148,14 @@ impl Courier {
     async fn hand_in(
         &mut self,
         client: &Client,
+        ids: &[Hash32],
         batches: Vec<SignedOperation>,
     ) -> Result<(), Failure> {
-        let ids: Vec<Hash32> = batches.iter().map(|batch| batch.operation.id()).collect();
         let transactions = batches.iter().map(|batch| batch.to_bytes().into());
         let request = BatchSubmitTransactionsRequest {
             transactions: transactions.collect(),
         };
-        for id in &ids {
+        for id in ids {
             let when = Instant::now() + PATIENCE;
             self.under_way.entry(*id).or_insert(when);
         }

@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
+use anyhow::anyhow;
 use quorate_console::client::Client;
-use quorate_console::failure::Failure;
+use quorate_console::failure::{Failure, Kind};
+use tokio::time::{Instant, timeout};
 
 /// How long to leave validators alone after one failed.
 const PAUSE: Duration = Duration::from_millis(250);
+/// How long one may answer and bring nothing.
+pub(super) const STALL: Duration = Duration::from_secs(30);
 
 #[derive(Clone)]
 pub(super) struct Endpoints {
@@ -14,15 +18,34 @@ pub(super) struct Endpoints {
     /// How many failed so far: the next one is asked then.
     failed: usize,
     client: Option<Client>,
+    /// When it was taken, or was last of use.
+    useful: Instant,
 }
 
 impl Endpoints {
-    pub(super) const fn new(all: Vec<String>) -> Self {
+    pub(super) fn new(all: Vec<String>) -> Self {
         Self {
             all,
             failed: 0,
             client: None,
+            useful: Instant::now(),
         }
+    }
+
+    /// Notes whether things go on, and fails once they have not for long: proofs do not show that a validator withholds `what`.
+    pub(super) fn note(&mut self, goes_on: bool, what: &str) -> Result<(), Failure> {
+        if goes_on {
+            self.useful = Instant::now();
+        }
+        if self.useful.elapsed() < STALL {
+            return Ok(());
+        }
+        let error = anyhow!("{} has shown no {what} for {STALL:?}", self.name());
+        Err(Failure::new(Kind::Endpoint, error))
+    }
+
+    fn name(&self) -> &str {
+        &self.all[self.failed % self.all.len()]
     }
 
     /// The one that is used now.
@@ -30,7 +53,7 @@ impl Endpoints {
         if let Some(client) = &self.client {
             return Ok(client.clone());
         }
-        let client = Client::connect(&self.all[self.failed % self.all.len()]).await?;
+        let client = Client::connect(self.name()).await?;
         self.client = Some(client.clone());
         Ok(client)
     }
@@ -39,5 +62,38 @@ impl Endpoints {
     pub(super) async fn give_up(&mut self) {
         (self.client, self.failed) = (None, self.failed.wrapping_add(1));
         tokio::time::sleep(PAUSE).await;
+        self.useful = Instant::now();
+    }
+}
+
+/// The same answer, unless it begins and does not end.
+pub(super) async fn whole<T>(
+    answer: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    let late = |_| {
+        Failure::new(
+            Kind::Endpoint,
+            anyhow!("a validator does not finish its answer"),
+        )
+    };
+    timeout(4 * STALL, answer).await.map_err(late)?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn one_that_brings_nothing_is_left_for_the_next() {
+        let mut endpoints = Endpoints::new(vec!["first".into(), "second".into()]);
+        endpoints.note(false, "height").unwrap();
+        endpoints.useful -= STALL;
+        endpoints.note(true, "height").unwrap();
+        endpoints.useful -= STALL;
+        let failure = endpoints.note(false, "height").unwrap_err();
+        assert_eq!(failure.to_string(), "first has shown no height for 30s");
+        endpoints.give_up().await;
+        endpoints.note(false, "height").unwrap();
+        assert_eq!(endpoints.name(), "second");
     }
 }

@@ -12,7 +12,7 @@ use quorate_light::VerifiedHeader;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_rpc::settlement::v1::{GetEntryRequest, ListInstrumentsRequest};
 use quorate_types::{
-    AccountId, BudgetKey, Encode, EntryKey, FeedId, Genesis, InstrumentId, OrdersKey,
+    AccountId, BudgetKey, Encode, EntryKey, FeedId, Genesis, Height, InstrumentId, OrdersKey,
 };
 use quorate_venue::View;
 use quorate_venue::limits::ACCOUNTS_MAX;
@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use tracing::warn;
 
 use super::desk::Input;
-use super::endpoints::Endpoints;
+use super::endpoints::{Endpoints, whole};
 
 /// How long prices and lines may be out of date when nothing is heard of them.
 const EVERY: Duration = Duration::from_secs(1);
@@ -29,6 +29,8 @@ const EVERY: Duration = Duration::from_secs(1);
 const AT_ONCE: usize = 64;
 /// Instruments of one page.
 const PAGE: u32 = 1_000;
+/// Far more pages than a market has instruments for.
+const PAGES_MAX: usize = 64;
 
 /// Accounts that the venue must know, and whoever waits for a newer view.
 #[derive(Clone, Default)]
@@ -77,9 +79,17 @@ pub(super) struct Lookout {
 
 impl Lookout {
     pub(super) async fn run(mut self) {
+        let mut highest = Height(0);
         loop {
-            match self.look().await {
+            let looked = whole(self.look()).await.and_then(|view| {
+                self.endpoints.note(view.height > highest, "newer height")?;
+                Ok(view)
+            });
+            match looked {
+                // The venue has forgotten the fills that it lacks.
+                Ok(view) if view.height < highest => {}
                 Ok(view) => {
+                    highest = view.height;
                     if self.desk.send(Input::View(Box::new(view))).await.is_err() {
                         return;
                     }
@@ -148,7 +158,7 @@ impl Lookout {
 async fn instruments(client: &Client) -> Result<Vec<InstrumentId>, Failure> {
     let mut service = SettlementServiceClient::new(client.channel());
     let (mut all, mut page_token) = (Vec::new(), bytes::Bytes::new());
-    loop {
+    for _ in 0..PAGES_MAX {
         let request = ListInstrumentsRequest {
             page_size: PAGE,
             page_token,
@@ -158,12 +168,14 @@ async fn instruments(client: &Client) -> Result<Vec<InstrumentId>, Failure> {
             .map_err(|status| client.refused(&status))?
             .into_inner();
         let ids = answer.instruments.iter();
+        let ids = ids.take(PAGE as usize);
         all.extend(ids.filter_map(|of| of.instrument.map(InstrumentId)));
         page_token = answer.next_page_token;
         if page_token.is_empty() {
             return Ok(all);
         }
     }
+    Err(client.incomplete("last page of instruments"))
 }
 
 /// An entry at a header's height, if there is one; proved either way.

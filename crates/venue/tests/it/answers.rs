@@ -1,7 +1,10 @@
 //! Precise answers to orders that cannot be.
 
-use quorate_settlement::{Body, Expiry, Order};
-use quorate_types::{ChainId, FeedId, InstrumentId, RejectCode, ShardId};
+use quorate_settlement::simulation::ETH_FEED;
+use quorate_settlement::{Account, Body, BudgetKey, Expiry, Order};
+use quorate_types::{
+    ChainId, Encode, EntryKey, FeedId, IdentityKey, InstrumentId, RejectCode, ShardId,
+};
 use quorate_venue::message::lines;
 use quorate_venue::{Manner, Refusal, Why};
 
@@ -173,4 +176,28 @@ fn more_lots_than_a_market_can_count_do_not_rest_outside_the_band() {
         let placed = world.place(ADA, i64::MAX, 1, Manner::Limit);
         assert_eq!(placed.unwrap_err(), RejectCode::Overflow.into());
     }
+}
+
+/// Orders are tried against an account of the key that is all zeros, which anybody can open on the chain.
+#[test]
+fn a_client_with_the_key_of_the_other_side_holds_up_nobody() {
+    let mut world = World::new();
+    let squatter = Account::new(IdentityKey([0; 32]), 0);
+    let (venue, feed) = (world.id(VENUE), ETH_FEED);
+    let key = |account| BudgetKey {
+        account,
+        venue,
+        feed,
+    };
+    let mut line = world.market.budget(&key(world.id(ADA))).unwrap().clone();
+    line.granted = 1;
+    line.left.fill(1);
+    let mut view = world.view();
+    view.entries.extend([
+        (EntryKey::Account(squatter.id()), squatter.to_bytes()),
+        (EntryKey::Budget(key(squatter.id())), line.to_bytes()),
+    ]);
+    world.venue.see(&view).unwrap();
+    world.place(ADA, 1, 2_000, Manner::Limit).unwrap();
+    assert!(!world.venue.has_line(squatter.id()), "it cannot log in");
 }
