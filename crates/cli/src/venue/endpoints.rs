@@ -76,7 +76,7 @@ pub(super) async fn whole<T>(
             anyhow!("a validator does not finish its answer"),
         )
     };
-    timeout(4 * STALL, answer).await.map_err(late)?
+    timeout(STALL, answer).await.map_err(late)?
 }
 
 #[cfg(test)]

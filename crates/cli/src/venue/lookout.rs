@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use anyhow::anyhow;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use quorate_console::client::{Client, DEADLINE, within};
-use quorate_console::failure::Failure;
+use quorate_console::failure::{Failure, Kind};
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
@@ -81,13 +82,7 @@ impl Lookout {
     pub(super) async fn run(mut self) {
         let mut highest = Height(0);
         loop {
-            let looked = whole(self.look()).await.and_then(|view| {
-                self.endpoints.note(view.height > highest, "newer height")?;
-                Ok(view)
-            });
-            match looked {
-                // The venue has forgotten the fills that it lacks.
-                Ok(view) if view.height < highest => {}
+            match self.look(highest).await {
                 Ok(view) => {
                     highest = view.height;
                     if self.desk.send(Input::View(Box::new(view))).await.is_err() {
@@ -103,16 +98,26 @@ impl Lookout {
         }
     }
 
-    async fn look(&mut self) -> Result<View, Failure> {
+    async fn look(&mut self, highest: Height) -> Result<View, Failure> {
         let client = self.endpoints.client().await?;
-        let certificate = client.certificate(None).await?;
+        let certificate = whole(client.certificate(None)).await?;
         let header = self.trust.verify(Some(&certificate))?;
-        let keys = self.keys(&client).await?;
-        let read = |key| read(&client, &header, key);
+        let height = header.header().height;
+        // The venue has forgotten the fills that an older view lacks.
+        if height < highest {
+            let error = anyhow!(
+                "{} is at height {height}, behind {highest}",
+                client.endpoint()
+            );
+            return Err(Failure::new(Kind::Endpoint, error));
+        }
+        self.endpoints.note(height > highest, "newer height")?;
+        let keys = whole(self.keys(&client)).await?;
+        let read = |key| whole(read(&client, &header, key));
         let entries = stream::iter(keys).map(read).buffer_unordered(AT_ONCE);
         let entries: Vec<_> = entries.try_collect().await?;
         Ok(View {
-            height: header.header().height,
+            height,
             entries: entries.into_iter().flatten().collect(),
         })
     }
