@@ -19,6 +19,8 @@ pub const FUNDING_MAX: u32 = 16;
 pub const INSTRUMENTS_MAX: usize = 4_096;
 /// Shards that one operation across shards may involve besides this one.
 pub const PEERS_MAX: u32 = 8;
+/// Atoms of one asset that may ever be deposited: sums over all markets stay within 128 bits.
+pub const TURNOVER_MAX: u128 = 1 << 116;
 /// Lines of credit that one account may grant.
 pub const BUDGETS_MAX: usize = 32;
 /// Cancels of one account at one venue that are remembered: the one in force, and those to come.

@@ -1,7 +1,7 @@
 //! Value in, out, and between an account's two buckets.
 
 use quorate_margin::Change;
-use quorate_types::{AccountId, AssetId, Hash32, IdentityKey, RejectCode, Signature};
+use quorate_types::{AccountId, AssetId, Hash32, IdentityKey, RejectCode, RulesNumber, Signature};
 
 use super::Market;
 use super::journal::signed;
@@ -11,7 +11,7 @@ use super::shift::Payer;
 use crate::applied::Event;
 use crate::authentic::Authenticator;
 use crate::entity::Account;
-use crate::limits::SUPPLY_MAX;
+use crate::limits::{SUPPLY_MAX, TURNOVER_MAX};
 use crate::mutation::Mutation;
 use crate::operation::DepositStatement;
 
@@ -66,8 +66,18 @@ impl Market {
     ) -> Result<(), RejectCode> {
         let facts = self.assets.get(&asset).ok_or(RejectCode::NoAsset)?;
         let deposited = facts.deposited.checked_add(amount);
+        let deposited = deposited.filter(|ever| *ever < TURNOVER_MAX);
+        let deposited = deposited.ok_or(RejectCode::Overflow)?;
+        // Or anybody could use up the room for good, with the same money again and again.
+        let left = if self.rules >= RulesNumber(2) {
+            facts.withdrawn
+        } else {
+            0
+        };
         let within = |total: &u128| *total < SUPPLY_MAX;
-        let deposited = deposited.filter(within).ok_or(RejectCode::Overflow)?;
+        if !within(&deposited.saturating_sub(left)) {
+            return Err(RejectCode::Overflow);
+        }
         // Others may have sent more than ever came in here.
         let present = self.present(asset).checked_add(amount);
         present.filter(within).ok_or(RejectCode::Overflow)?;

@@ -4,9 +4,40 @@ use quorate_margin::{CASH_LIMIT, PRICE_LIMIT, QUANTITY_LIMIT, Terms};
 use quorate_settlement::limits::SUPPLY_MAX;
 use quorate_settlement::simulation::{ETH_FEED, QUOTE, Stamps, listing_of, owner_of};
 use quorate_settlement::{Body, Market};
-use quorate_types::{Hash32, InstrumentId, RejectCode, ShardId};
+use quorate_types::{Hash32, InstrumentId, RejectCode, RulesNumber, ShardId};
 
 use crate::support::{ALICE, BOB, Bench, DOLLAR, ONE, PERPETUAL, SPOT, id};
+
+#[test]
+fn what_was_withdrawn_makes_room_for_deposits() {
+    for (rules, fits) in [(RulesNumber::FIRST, 1), (RulesNumber::NEWEST, 5)] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        let (asset, amount, destination) = (QUOTE, SUPPLY_MAX / 2, Hash32::ZERO);
+        let mut taken = 0;
+        while taken < 5 {
+            let number = bench.deposits + taken;
+            let body = bench
+                .setting
+                .deposit(number, owner_of(ALICE), asset, amount);
+            if let Err(code) = bench.apply(&[], body) {
+                assert_eq!(code, RejectCode::Overflow);
+                break;
+            }
+            bench.done(
+                &[ALICE],
+                Body::Withdraw {
+                    asset,
+                    amount,
+                    destination,
+                },
+            );
+            taken += 1;
+        }
+        assert_eq!(taken, fits);
+        assert!(bench.market.books(QUOTE).unwrap().are_balanced());
+    }
+}
 
 #[test]
 fn supplies_stop_at_their_limit() {
