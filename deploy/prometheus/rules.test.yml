@@ -56,6 +56,41 @@ tests:
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratepeerlost
       - { alertname: QuorateTooFewPeers, eval_time: 10m }
 
+  - name: one validator is down, then all are, then one is back
+    interval: 30s
+    input_series:
+      - { series: 'up{job="quorate", instance="a"}', values: "0x30" }
+      - { series: 'up{job="quorate", instance="c"}', values: "1x9 0x9 1x10" }
+      - { series: 'quorate_certified_height{instance="c"}', values: "1+1x9 stale _x9 11+1x10" }
+      - { series: 'up{job="node", instance="d"}', values: "1x30" }
+    alert_rule_test:
+      - { alertname: QuorateAllDown, eval_time: 4m }
+      - { alertname: QuorateAllDown, eval_time: 6m }
+      - alertname: QuorateAllDown
+        eval_time: 7m
+        exp_alerts: &all-down
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: no validator says whether heights are certified
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratealldown
+      - { alertname: QuorateAllDown, eval_time: 10m }
+
+  - name: the only pod is gone, and its target with it
+    interval: 30s
+    input_series:
+      - { series: 'up{job="quorate", instance="a"}', values: "1 1 stale" }
+    alert_rule_test:
+      - { alertname: QuorateAllDown, eval_time: 3m, exp_alerts: *all-down }
+
+  - name: one that stands by wakes nobody, and hides no member's end
+    interval: 30s
+    input_series:
+      - { series: 'up{job="quorate", instance="c"}', values: "1x20" }
+      - { series: 'up{job="quorate", instance="a"}', values: "_x10 0x10" }
+    alert_rule_test:
+      - { alertname: QuorateAllDown, eval_time: 4m }
+      - { alertname: QuorateAllDown, eval_time: 7m, exp_alerts: *all-down }
+
   - name: two of four are gone, and nothing is certified
     interval: 30s
     input_series:

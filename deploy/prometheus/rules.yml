@@ -12,6 +12,18 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratedown
 
+      # The other pages need the word of a validator that runs. A pod that is gone leaves no `up`, and one that stands by has no height.
+      - alert: QuorateAllDown
+        expr: >
+          absent(up{job="quorate"} == 1)
+          or (count(up{job="quorate"} == 0) and on () absent(quorate_certified_height))
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: no validator says whether heights are certified
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratealldown
+
       # Empty blocks make heights as well, so this holds without traffic.
       - alert: QuorateNothingCertified
         expr: quorate_certified_height == quorate_certified_height offset 1m
