@@ -14,6 +14,7 @@ setup: false
 passphraseSecret: ""
 
 # What one start needs more: [--lost-disk], or [--only-one, "812"]. Take it out again once the validator has started.
+# A pod that is not Ready gets no new values until it is deleted: kubectl delete pod ada-0
 options: []
 
 storage:
