@@ -56,7 +56,7 @@ contract QuorateLight {
     error NoRecord();
     /// The file is of another shard than the pinned key.
     error WrongShard();
-    /// The file is of an epoch before the pinned key's.
+    /// The file is of an epoch before the pinned key's, or its older header is of a later epoch than the signed one.
     error WrongEpoch();
     /// The height is below those that the committee's key certifies.
     error BeforeTerm();
@@ -324,6 +324,8 @@ contract QuorateLight {
             if (IS_BEACON) Bls.useKey(file.source + KEY, points.key);
             else _usePinnedKey();
             if (!Bls.isSigned(signed, file.newest + 16, points.signature)) revert NotSigned();
+            // Else the key of a term that has ended could speak for later ones.
+            if (file.past != 0 && place.epoch > _numberAt(file.source + 4, 8)) revert WrongEpoch();
         }
     }
 

@@ -69,7 +69,7 @@ const LANES_MAX = 64;
 const ASSETS_MAX = 256;
 const MERKLE_DEPTH = 64;
 /** Lengths of the keys of a market's entries, from the first kind on. */
-const ENTRY_KEYS = [1, 1, 5, 5, 5, 33, 5, 33, 69, 33, 33, 1, 65];
+const ENTRY_KEYS = [1, 1, 5, 5, 5, 33, 5, 33, 69, 33, 33, 1, 65, 33];
 const FIRST_ENTRY = 16;
 
 export function readClaim(reader: Reader, version: number): ReadClaim {

@@ -203,19 +203,20 @@ export class LightClient {
     const { key, chain, shard, epoch, stays, first } = this.#committeeOf(file);
     const { source, height, time, past, claim } = file;
     // Hashes are computed from the claim upwards, and the signature is for what comes out.
-    let root = claim.content();
     const newest = { chain, shard: source.shard, epoch: source.epoch, height, time };
     const about = past ? { ...newest, height: past.height, epoch: past.epoch, time: past.time } : newest;
-    const hash = hashOf(about, root);
-    if (past) root = past.newestContent(hash);
+    const hash = hashOf(about, claim.content());
+    const signed = past ? hashOf(newest, past.newestContent(hash)) : hash;
     if (source.shard !== shard) throw new ProofError("wrong-shard", `of shard ${source.shard}, the key is for ${shard}`);
     if (source.epoch !== epoch && !(stays && source.epoch > epoch)) {
       throw new ProofError("wrong-epoch", `of epoch ${source.epoch}, the key is for ${epoch}`);
     }
     if (height < first) throw new ProofError("before-term", `height ${height} under a key whose term begins at ${first}`);
-    if (!key.signed(signingBytes(past ? hashOf(newest, root) : hash), file.signature, "signature", "the committee")) {
+    if (!key.signed(signingBytes(signed), file.signature, "signature", "the committee")) {
       throw new ProofError("not-signed", "the committee did not sign this");
     }
+    // Else the key of a term that has ended could speak for later ones.
+    if (about.epoch > source.epoch) throw new ProofError("wrong-epoch", `of epoch ${about.epoch}, the key is for ${source.epoch}`);
     return { ...about, chain: hex(chain), hash: hex(hash), newest: height, ...claim.claim };
   }
 
@@ -236,7 +237,8 @@ export class LightClient {
     const { shard, epoch, first } = source;
     const chain = chainOf(network, shard);
     this.#committee = { key: new GroupKey(source.key), chain, shard, epoch, stays: false, first };
-    this.#vouched = source.bytes.slice();
+    // A copy: `slice` of Node's `Buffer` makes none.
+    this.#vouched = join(source.bytes);
     return this.#committee;
   }
 }

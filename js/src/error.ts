@@ -18,7 +18,7 @@ export type ErrorCode =
   | "no-record"
   /** The file is of another shard than the pinned key. */
   | "wrong-shard"
-  /** The file is of an epoch before the pinned key's. */
+  /** The file is of an epoch before the pinned key's, or its older head is of a later epoch than the signed one. */
   | "wrong-epoch"
   /** The height is below those that the committee's key certifies. */
   | "before-term"

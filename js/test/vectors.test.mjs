@@ -54,3 +54,12 @@ test("the reasons of refusals are those of validators", async () => {
   const { REASONS } = await import(new URL("reasons.js", import.meta.resolve("quorate-light")));
   assert.deepEqual({ ...REASONS }, reasons);
 });
+
+test("a client remembers nothing in the caller's memory", () => {
+  const { pin, file, changed: changes } = files.find(({ what }) => what === "finality under a beacon's key");
+  const client = LightClient.of(pin);
+  const buffer = Buffer.from(file, "hex");
+  client.verify(buffer);
+  buffer.set(changed(bytesOf(file), changes.find(({ error }) => error === "not-signed-by-beacon")));
+  assert.deepEqual(errorOf(() => client.verify(buffer)), { error: "not-signed-by-beacon" });
+});

@@ -29,7 +29,7 @@ ErrorCode = Literal[
 - ``needs-beacon``: the file starts from a beacon's key, and a committee's is pinned
 - ``no-record``: the file starts from a committee's own key, and a beacon's is pinned
 - ``wrong-shard``: the file is of another shard than the pinned key
-- ``wrong-epoch``: the file is of an epoch before the pinned key's
+- ``wrong-epoch``: the file is of an epoch before the pinned key's, or its older head is of a later epoch than the signed one
 - ``before-term``: the height is below those that the committee's key certifies
 - ``state``: what stands in the state does not show what is claimed
 """

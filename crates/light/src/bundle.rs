@@ -28,8 +28,9 @@ impl TrustedKey {
     ///
     /// # Errors
     /// [`LightError::Malformed`]; [`LightError::NeedsBeacon`] for a bundle that starts from a beacon's key;
-    /// [`LightError::State`] for a claim that holds under no header; and the errors of [`TrustedKey::verify_head`], of which
-    /// [`LightError::NotSigned`] is what any wrong hash, path or value comes to.
+    /// [`LightError::State`] for a claim that holds under no header; the errors of [`TrustedKey::verify_head`], of which
+    /// [`LightError::NotSigned`] is what any wrong hash, path or value comes to; and [`LightError::WrongEpoch`] for an older head of
+    /// a later epoch than the signed one.
     pub fn verify_bundle(&self, bundle: &[u8]) -> Result<VerifiedBundle, LightError> {
         let bundle = read(bundle)?;
         match &bundle.key {
@@ -65,6 +66,12 @@ impl VerifiedBundle {
     ) -> Result<Self, LightError> {
         let (newest, past) = heads(&bundle, key.chain())?;
         let newest = key.verify_decoded(newest)?;
+        // Else the key of a term that has ended could speak for later ones.
+        let expected = newest.head().epoch;
+        if let Some(past) = past.filter(|past| past.epoch > expected) {
+            let found = past.epoch;
+            return Err(LightError::WrongEpoch { expected, found });
+        }
         Ok(Self {
             source,
             head: past.map_or(newest, VerifiedHead::trusted),

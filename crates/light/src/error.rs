@@ -115,10 +115,10 @@ pub enum LightError {
         /// The header's shard.
         found: ShardId,
     },
-    /// The header is of another epoch than the key.
+    /// The header is of another epoch than the key, or of a later one than the header that proves it.
     #[error("header of epoch {found}, the key is for {expected}")]
     WrongEpoch {
-        /// The key's epoch.
+        /// The key's epoch, or that of the header that proves it.
         expected: Epoch,
         /// The header's epoch.
         found: Epoch,

@@ -40,7 +40,7 @@ impl VerifiedHeader {
     ///
     /// # Errors
     /// [`LightError::Malformed`], [`LightError::BrokenChain`], and, for a chain that no honest committee makes,
-    /// [`LightError::WrongChain`], [`LightError::WrongShard`], [`LightError::NotConsecutive`].
+    /// [`LightError::WrongChain`], [`LightError::WrongShard`], [`LightError::WrongEpoch`], [`LightError::NotConsecutive`].
     pub fn verify_ancestor<T: AsRef<[u8]>>(
         &self,
         headers: impl IntoIterator<Item = T>,
@@ -72,6 +72,12 @@ impl VerifiedHeader {
             return Err(LightError::WrongShard {
                 expected: self.header.shard,
                 found: header.shard,
+            });
+        }
+        if header.epoch > self.header.epoch {
+            return Err(LightError::WrongEpoch {
+                expected: self.header.epoch,
+                found: header.epoch,
             });
         }
         if header.height.0.checked_add(1) != Some(self.header.height.0) {

@@ -111,6 +111,13 @@ fn a_chain_that_leaves_its_chain_or_height_is_refused() {
             found: ShardId(9)
         }
     );
+    assert_eq!(
+        walk(|header| header.epoch = Epoch(4)),
+        LightError::WrongEpoch {
+            expected: Epoch(3),
+            found: Epoch(4)
+        }
+    );
     for found in [0, 1, 3, u64::MAX] {
         let headers = chained(3, 2, |header| header.height = Height(found));
         let (verified, below) = certified(&headers);

@@ -14,7 +14,7 @@ use quorate_types::{
 };
 use serde_json::{Value, json};
 
-use self::claims::every_claim;
+use self::claims::{entry, every_claim, every_entry_key};
 use self::layout::Layout;
 use crate::network::{FIRST, NETWORK, Network, SHARD, above, naming, shard_header};
 
@@ -303,6 +303,25 @@ fn vectors() -> Vectors {
     }
     scopes(&mut vectors, &network);
     keys(&mut vectors, &network);
+    for (key, pin) in &pins {
+        for (when, epoch) in [("an earlier", 2), ("a later", 4)] {
+            let header = Header {
+                epoch: Epoch(epoch),
+                ..shard_header(HEIGHT)
+            };
+            let file = bundle(&network, pin, &header, &Claim::finality(&header), true).to_bytes();
+            let what = format!("an older height of {when} epoch than the signer's under {key}");
+            let refused = pin.verify(&file).err().map(|error| error.code());
+            assert_eq!(refused, (epoch > 3).then_some("wrong-epoch"), "{what}");
+            vectors.file(&what, pin, &file, &[]);
+        }
+    }
+    for (kind, key) in every_entry_key() {
+        let (_, pin) = &pins[0];
+        let (header, claim) = entry(&shard_header(HEIGHT), key);
+        let file = bundle(&network, pin, &header, &claim, false).to_bytes();
+        vectors.file(&format!("an entry of kind {kind}"), pin, &file, &[]);
+    }
     vectors
 }
 

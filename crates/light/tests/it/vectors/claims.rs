@@ -2,9 +2,9 @@
 
 use quorate_types::{
     Account, AccountId, AccountLayout, AssetId, AssetInfo, BalanceDelta, Bucket, BudgetKey, Claim,
-    ContentField, Delta, Encode, EntryKey, FeedId, Hash32, Header, IdentityKey, InstrumentId,
-    MarketEvent, MerkleTree, Outcome, Receipt, RejectCode, Round, SparseLeaf, StateKey, StateProof,
-    TransactionId, state_root_of,
+    CodecError, ContentField, Decode, Delta, Encode, EntryKey, FeedId, Hash32, Header, IdentityKey,
+    InstrumentId, MarketEvent, MerkleTree, Outcome, Reader, Receipt, RejectCode, Round, SparseLeaf,
+    StateKey, StateProof, TransactionId, state_root_of,
 };
 
 use crate::network::shard_header;
@@ -43,7 +43,12 @@ pub(super) fn every_claim(height: u64) -> Vec<(&'static str, Header, Claim)> {
         receipt(&plain, Outcome::Rejected { code }),
     );
     add("the receipt of an operation", receipt(&plain, market()));
-    add("an entry of a market", entry(&plain));
+    let budget = EntryKey::Budget(BudgetKey {
+        account: AccountId([1; 32]),
+        venue: AccountId([2; 32]),
+        feed: FeedId(3),
+    });
+    add("an entry of a market", entry(&plain, budget));
     add("an account in blocks", account_in_blocks(&plain));
     claims
 }
@@ -133,12 +138,21 @@ fn asset(plain: &Header) -> (Header, Claim) {
     (header, claim)
 }
 
-fn entry(plain: &Header) -> (Header, Claim) {
-    let key = EntryKey::Budget(BudgetKey {
-        account: AccountId([1; 32]),
-        venue: AccountId([2; 32]),
-        feed: FeedId(3),
-    });
+/// A key of each kind that the decoder knows, so that a new kind changes the vectors.
+pub(super) fn every_entry_key() -> impl Iterator<Item = (u8, EntryKey)> {
+    (0..=u8::MAX).filter_map(|kind| {
+        let mut bytes = [1; 256];
+        bytes[0] = kind;
+        match EntryKey::decode(&mut Reader::new(&bytes)) {
+            Err(CodecError::Variant {
+                value: "entry key", ..
+            }) => None,
+            key => Some((kind, key.unwrap())),
+        }
+    })
+}
+
+pub(super) fn entry(plain: &Header, key: EntryKey) -> (Header, Claim) {
     let value = b"what quorate-settlement decodes".to_vec();
     let header = under(plain, &StateKey::Market(key), &value);
     let claim = Claim::Entry {
