@@ -33,18 +33,20 @@ export class FetchError extends Error {
 async function get(url: string | URL, path: string, signal: AbortSignal | undefined): Promise<Uint8Array> {
   const base = String(url).replace(/\/+$/, "");
   const answer = await fetch(`${base}${path}`, signal ? { signal } : {});
-  const parts: Uint8Array[] = [];
-  let length = 0;
   const body = answer.body?.getReader();
-  for (let part = await body?.read(); part && !part.done; part = await body?.read()) {
-    length += part.value.length;
-    if (length > BYTES_MAX) {
-      await body?.cancel();
-      throw new FetchError(answer.status, `the answer of ${base} is too long`);
-    }
-    parts.push(part.value);
+  // React Native has no streams, and gives an answer whole.
+  let bytes = body ? new Uint8Array() : new Uint8Array(await answer.arrayBuffer());
+  let length = bytes.length;
+  for (let part; length <= BYTES_MAX && (part = (await body?.read())?.value); length += part.length) {
+    // The room doubles, so that small parts cost no more than large ones.
+    if (length + part.length > bytes.length) bytes = join(bytes, bytes, part);
+    bytes.set(part, length);
   }
-  const bytes = join(...parts);
+  if (length > BYTES_MAX) {
+    await body?.cancel();
+    throw new FetchError(answer.status, `the answer of ${base} is too long`);
+  }
+  bytes = bytes.slice(0, length);
   if (!answer.ok) throw new FetchError(answer.status, new TextDecoder().decode(bytes).trim() || answer.statusText);
   return bytes;
 }

@@ -61,3 +61,19 @@ test("a pin that is none is refused at once", () => {
   assert.throws(() => LightClient.chain({ ...alone.pin, groupKey: "00" }), /groupKey must be 192 hexadecimal digits/);
   assert.throws(() => LightClient.beacon({ ...beacon.pin, network: undefined }), /network must be 64/);
 });
+
+test("answers are read where fetch has no streams", async (context) => {
+  let bytes = bytesOf(alone.file);
+  context.mock.method(globalThis, "fetch", async () => ({ ok: true, status: 200, arrayBuffer: async () => bytes.buffer }));
+  assert.deepEqual(await fetchProof(url, { finality: "newest" }), bytes);
+  bytes = new Uint8Array(17 * 1024 * 1024);
+  await assert.rejects(fetchProof(url, { finality: "newest" }), /too long/);
+});
+
+test("an answer may come byte by byte", async (context) => {
+  const bytes = Uint8Array.from({ length: 200_000 }, (_, at) => at);
+  let at = 0;
+  const body = new ReadableStream({ pull: (stream) => at < bytes.length ? stream.enqueue(bytes.slice(at, ++at)) : stream.close() });
+  context.mock.method(globalThis, "fetch", async () => new Response(body));
+  assert.deepEqual(await fetchProof(url, { finality: "newest" }), bytes);
+});
