@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import struct
+from http.client import HTTPException
 from typing import Optional
 from urllib.error import HTTPError
 from urllib.parse import quote
-from urllib.request import urlopen
+from urllib.request import HTTPRedirectHandler, build_opener
 
 BYTES_MAX = 16 * 1024 * 1024
 """Files are a few thousand bytes long; receipts of the largest operations have some million."""
@@ -22,7 +23,7 @@ class FetchError(Exception):
     """A validator's refusal, or an answer that is none."""
 
     status: int
-    """The status of HTTP: 404 if there is no such thing, 503 if there is none yet."""
+    """The status of HTTP: 404 if there is no such thing, 503 if there is none yet, 502 if the answer is no HTTP."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(status, message)
@@ -49,7 +50,7 @@ def fetch_proof(
     :param receipt: proves what became of this transaction
     :param beacon: ``listen.http`` of a validator of the beacon: the file then starts from the beacon's key
     :param timeout: seconds that a validator may be silent
-    :raises FetchError: if a validator refuses
+    :raises FetchError: if a validator refuses, redirects, or answers with what is no HTTP
     :raises OSError: if it cannot be reached
     """
     if receipt is not None and (account is not None or height is not None):
@@ -64,11 +65,29 @@ def fetch_proof(
     return file if beacon is None else _rebased(file, beacon, timeout)
 
 
+class _NoRedirects(HTTPRedirectHandler):
+    """Makes a refusal of each redirect: urllib would read its body whole, and go wherever it points."""
+
+    def http_error_302(self, *_: object, **__: object) -> None:
+        return None
+
+    http_error_301 = http_error_303 = http_error_307 = http_error_308 = http_error_302
+
+
 def _get(url: str, path: str, timeout: float) -> bytes:
     if not url.startswith(("http://", "https://")):
         raise ValueError("a validator's address begins with http:// or https://")
     try:
-        with urlopen(f"{url.rstrip('/')}/proof/{path}", timeout=timeout) as answer:
+        return _read(url, path, timeout)
+    except OSError:
+        raise  # A connection that is closed without an answer is an `HTTPException`, too.
+    except HTTPException as error:
+        raise FetchError(502, f"no HTTP answer from {url}: {type(error).__name__}") from error
+
+
+def _read(url: str, path: str, timeout: float) -> bytes:
+    try:
+        with build_opener(_NoRedirects).open(f"{url.rstrip('/')}/proof/{path}", timeout=timeout) as answer:
             body: bytes = answer.read(BYTES_MAX + 1)
             status: int = answer.status
     except HTTPError as refusal:

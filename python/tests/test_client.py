@@ -76,11 +76,24 @@ class Threads(unittest.TestCase):
         self.assertGreater(turns, 10)
 
 
+RAW = {
+    "/proof/finality/2": b"HTTP/1.1 302 Found\r\nLocation: /proof/finality\r\n\r\n",
+    "/proof/finality/3": b"hello\r\n",
+    "/proof/finality/4": b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n10\r\nab",
+    "/proof/finality/5": b"HTTP/1.1 404 Not Found\r\nTransfer-Encoding: chunked\r\n\r\n10\r\nab",
+    "/proof/finality/6": b"",
+}
+"""Answers that no validator gives."""
+
+
 class Server(BaseHTTPRequestHandler):
     asked: List[str] = []
 
     def do_GET(self) -> None:
         self.asked.append(self.path)
+        if self.path in RAW:
+            self.wfile.write(RAW[self.path])
+            return
         answers = {"/proof/finality": FILE, "/proof/key/7": KEY, "/proof/finality/1": bytes(17 * 1024 * 1024)}
         body = answers.get(self.path)
         self.send_response(404 if body is None else 200)
@@ -123,6 +136,19 @@ class Fetching(unittest.TestCase):
                 fetch_proof(self.url, **subject)
             self.assertEqual(refused.exception.status, 404)
             self.assertEqual(Server.asked[-1], f"/proof/{path}")
+
+    def test_redirects_are_not_followed(self) -> None:
+        with self.assertRaises(FetchError) as refused:
+            fetch_proof(self.url, height=2)
+        self.assertEqual(refused.exception.status, 302)
+        self.assertEqual(Server.asked[-1], "/proof/finality/2")
+
+    def test_broken_answers(self) -> None:
+        for height in (3, 4, 5):
+            with self.subTest(height), self.assertRaisesRegex(FetchError, "no HTTP"):
+                fetch_proof(self.url, height=height)
+        with self.assertRaises(OSError):
+            fetch_proof(self.url, height=6)
 
     def test_wrong(self) -> None:
         with self.assertRaisesRegex(FetchError, "too long"):
