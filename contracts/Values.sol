@@ -28,17 +28,20 @@ library Values {
         return 0;
     }
 
-    /// By how many atoms a payment changed what an account has of an asset: 0 if the transaction was refused, or did nothing to it.
-    function change(bytes memory receipt, bytes32 account, uint32 asset) internal pure returns (int128) {
-        // The transaction's id, and what became of it: 1 if it was a payment that was applied.
-        if (number(receipt, 32, 1) != 1) return 0;
-        uint256 end = 37 + number(receipt, 33, 4) * (32 + 4 + 16);
-        for (uint256 from = 37; from < end; from += 32 + 4 + 16) {
+    /// By how many atoms a transaction changed what an account has of an asset: 0 if it was refused, or did nothing to that. On a market,
+    /// free atoms and collateral count together.
+    function change(bytes memory receipt, bytes32 account, uint32 asset) internal pure returns (int128 atoms) {
+        // The transaction's id, and what became of it: 1 if it was applied, 3 if on a market.
+        uint256 outcome = number(receipt, 32, 1);
+        if (outcome != 1 && outcome != 3) return 0;
+        // Account, asset, on a market which of the two balances, and atoms.
+        uint256 size = outcome == 1 ? 32 + 4 + 16 : 32 + 4 + 1 + 16;
+        uint256 end = 37 + number(receipt, 33, 4) * size;
+        for (uint256 from = 37; from < end; from += size) {
             if (hash(receipt, from) == account && number(receipt, from + 32, 4) == asset) {
-                return int128(uint128(number(receipt, from + 36, 16)));
+                atoms += int128(uint128(number(receipt, from + size - 16, 16)));
             }
         }
-        return 0;
     }
 
     /// 32 bytes of a value.

@@ -7,4 +7,8 @@ contract ValuesTest {
     function free(bytes memory account, uint32 asset) external pure returns (uint128) {
         return Values.free(account, asset);
     }
+
+    function change(bytes memory receipt, bytes32 account, uint32 asset) external pure returns (int128) {
+        return Values.change(receipt, account, asset);
+    }
 }

@@ -3,8 +3,8 @@
 use quorate_contracts::committee::{Committee, above, siblings};
 use quorate_contracts::{Address, Chain, Fork, U256, Value, light};
 use quorate_types::{
-    Account, AccountId, AccountLayout, AssetId, Claim, Delta, Encode, IdentityKey, MerklePath,
-    Outcome, Receipt, RejectCode, TransactionId,
+    Account, AccountId, AccountLayout, AssetId, BalanceDelta, Bucket, Claim, Delta, Encode,
+    IdentityKey, MerklePath, Outcome, Receipt, RejectCode, TransactionId,
 };
 
 const SELLER: AccountId = AccountId([0x3e; 32]);
@@ -108,5 +108,44 @@ fn balances_are_read_from_accounts() {
             );
         }
         assert!(free(&bytes[..50], 1).is_err(), "half an account");
+    }
+}
+
+#[test]
+fn changes_are_read_from_receipts_of_a_market() {
+    let delta = |account, asset, bucket, change| BalanceDelta {
+        account,
+        asset: AssetId(asset),
+        bucket,
+        change,
+    };
+    let deltas = vec![
+        delta(AccountId([0x11; 32]), 2, Bucket::Free, -ATOMS),
+        delta(SELLER, 1, Bucket::Free, 9),
+        delta(SELLER, 1, Bucket::Collateral, -9),
+        delta(SELLER, 2, Bucket::Free, ATOMS),
+        delta(SELLER, 3, Bucket::Free, -5),
+    ];
+    let receipt = Receipt {
+        transaction: TransactionId([7; 32]),
+        outcome: Outcome::Market {
+            deltas,
+            events: Vec::new(),
+        },
+    };
+    let bytes = receipt.to_bytes();
+    let mut chain = Chain::new(Fork::PRAGUE);
+    let contract = chain.deploy("ValuesTest", &[]).unwrap();
+    // Collateral that becomes free is no payment.
+    for (asset, atoms) in [
+        (1, U256::ZERO),
+        (2, U256::from(ATOMS)),
+        (3, U256::from(5).wrapping_neg()),
+        (4, U256::ZERO),
+    ] {
+        let seller = U256::from_be_slice(&SELLER.0);
+        let arguments = [bytes[..].into(), seller.into(), Value::from(asset)];
+        let change = chain.call(contract, "change", &arguments).unwrap();
+        assert_eq!(change.word(0), atoms, "asset {asset}");
     }
 }
