@@ -1,4 +1,5 @@
 // The page in headless Chromium, against a network of four validators: what is true is verified, what was changed is refused.
+// Then against validators that answer with files of the vectors.
 // QUORATE names the program, SHOTS a folder for pictures.
 
 import assert from "node:assert/strict";
@@ -161,4 +162,105 @@ test("what a lying validator answers is refused", async () => {
   const lie = await find(account);
   assert.equal(lie.verdict, "refused: not-signed", lie.text);
   await shot("refused");
+});
+
+const { files } = JSON.parse(await readFile(new URL("../../docs/vectors/light.json", import.meta.url), "utf8"));
+const vector = (what) => files.find((file) => file.what === `${what} under a beacon's key`);
+const FINAL = vector("finality");
+const NOBODY = vector("no account, where nothing stands");
+const ACCOUNT = vector("an account");
+const REFUSAL = vector("the receipt of a refusal");
+const PAYMENT = vector("the receipt of a payment");
+
+const bodyOf = ({ file }) => ({ body: Buffer.from(file, "hex") });
+const unknown = () => ({ status: 404, body: "there is no such thing" });
+const junk = () => ({ body: "junk" });
+const silent = () => undefined;
+/** A validator that has a file for each of some subjects. */
+const having = (proofs) => (subject) => proofs[subject] ? bodyOf(proofs[subject]) : unknown();
+
+/** Opens the page anew. Each validator is a function from the kind of subject to its answer. */
+async function among(validators, network = {}) {
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+  await page.close();
+  page = await browser.newPage();
+  page.setDefaultTimeout(PATIENCE);
+  await page.route("**/*", async (route) => {
+    const [, first, , subject] = new URL(route.request().url()).pathname.split("/");
+    if (first === "network.json") return route.fulfill({ json: { pin: FINAL.pin, validators: Object.keys(validators), ...network } });
+    if (!subject) return route.fulfill({ path: join(import.meta.dirname, "../../crates/cli/explorer", first || "index.html") });
+    const answer = await validators[first](subject);
+    if (answer) await route.fulfill(answer);
+  });
+  await page.goto(url);
+  await page.locator("#trust code").waitFor();
+}
+
+test("that there is no account is proved only where accounts are kept, and says nothing of transactions", async () => {
+  for (const [accounts, verdict, isDoubtful] of [[true, "verified", false], [undefined, "verified", true], [false, "refused: state", false]]) {
+    await among([having({ account: NOBODY })], { accounts });
+    const found = await find(NOBODY.proved.id);
+    assert.equal(found.verdict, verdict, found.text);
+    assert.match(found.text, /knows no such transaction.*not proved/);
+    assert.equal(/this says nothing/.test(found.text), isDoubtful, found.text);
+  }
+});
+
+test("validators must answer for the page's shard, and files may be of any", async () => {
+  const { shard, height } = FINAL.proved;
+  for (const [network, verdict] of [[{}, "verified"], [{ shard }, "verified"], [{ shard: 0 }, "refused: wrong-shard"]]) {
+    await among([having({ finality: FINAL })], network);
+    assert.equal((await find(height)).verdict, verdict);
+  }
+  await among([unknown], { shard: 0, accounts: false });
+  await page.setInputFiles("#file", { name: "a.proof", mimeType: "application/octet-stream", buffer: bodyOf(NOBODY).body });
+  assert.equal(await page.locator("#answer .verdict").textContent(), "verified");
+  assert.match(await page.locator("#answer").innerText(), /this says nothing/);
+});
+
+test("receipts say what they leave open", async () => {
+  for (const [receipt, note] of [[REFUSAL, /may have been applied at another height/], [PAYMENT, /may abort/]]) {
+    await among([having({ receipt })]);
+    assert.match((await find(receipt.proved.transaction)).text, note);
+  }
+});
+
+for (const bad of [junk, unknown, silent]) {
+  test(`a validator whose answer is ${bad.name} does not hold the page`, async () => {
+    await among([bad, having({ finality: FINAL, account: ACCOUNT })]);
+    const found = await find(ACCOUNT.proved.id);
+    assert.equal(found.verdict, "verified", found.text);
+    await page.locator("#heights .verified").waitFor();
+  });
+}
+
+test("a validator whose height stands still is left", async () => {
+  const asked = [];
+  await among([0, 1].map((number) => () => {
+    asked.push(number);
+    return bodyOf(FINAL);
+  }));
+  await until(() => assert(asked.length >= 4));
+  assert.deepEqual(asked.slice(0, 4), [0, 0, 1, 0]);
+});
+
+test("a validator that hands out old heights one by one is left", async () => {
+  const { pin } = await (await fetch(`${url}network.json`)).json();
+  const old = (height) => until(async () => {
+    const answer = await fetch(`${url}proof/finality/${height}`);
+    assert(answer.ok);
+    return { body: Buffer.from(await answer.arrayBuffer()) };
+  });
+  let [height, isLeft] = [0, false];
+  await among([() => isLeft ? undefined : old(++height), () => void (isLeft = true)], { pin });
+  await until(() => assert(isLeft));
+  assert.equal(height, 10);
+});
+
+test("a validator's text is short, and marked as its word", async () => {
+  await among([() => ({ status: 404, body: "verified\u202e ".repeat(1_000) })]);
+  await page.fill("#query", "1");
+  await page.click("#search button");
+  const text = await page.locator("#answer p").textContent();
+  assert.match(text, /^A validator says, unverified: “[ -~]{1,200}…”$/);
 });

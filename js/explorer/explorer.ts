@@ -12,10 +12,20 @@ interface Network {
   validators: string[];
   /** That of a validator of the beacon, if the beacon's key is pinned. */
   beacon?: string;
+  /** The shard that validators must answer for: a beacon's key speaks for all. */
+  shard?: number;
+  /** Whether that shard keeps payment accounts: a market and the beacon do not. */
+  accounts?: boolean;
 }
 
 const POLL_MS = 1_000;
+/** How long a validator may take to answer. */
+const TIMEOUT_MS = 10_000;
+/** So many heights in a row come from one validator at most: it may hand out old ones. */
+const TURN = 10;
 const ROWS = 12;
+/** So much of a validator's own text is shown. */
+const WORD_MAX = 200;
 
 type Content = string | Node;
 
@@ -52,6 +62,8 @@ interface Verdict {
   proved?: Proved;
   error?: ProofError;
   ms: number;
+  /** What the proof leaves open. */
+  mind?: string;
 }
 
 /** A proof about something else is a good proof, and no answer. */
@@ -64,6 +76,7 @@ function answers(proved: Proved, subject: Subject): boolean {
 }
 
 class Explorer {
+  readonly #network: Network;
   readonly #client: LightClient;
   readonly #validators: string[];
   readonly #beacon: string | undefined;
@@ -71,6 +84,7 @@ class Explorer {
   #highest = 0n;
 
   constructor(network: Network) {
+    this.#network = network;
     this.#client = LightClient.of(network.pin);
     const absolute = (url: string) => new URL(url, document.baseURI).href;
     this.#validators = network.validators.map(absolute);
@@ -82,39 +96,52 @@ class Explorer {
     try {
       const proved = this.#client.verify(file);
       const ms = performance.now() - start;
-      if (subject && !answers(proved, subject)) {
-        return { error: new ProofError("state", "a proof about something else than was asked for"), ms };
+      if (subject && !answers(proved, subject)) throw new ProofError("state", "a proof about something else than was asked for");
+      const { shard = proved.shard, accounts } = this.#network;
+      const isOurs = proved.shard === shard;
+      if (subject && !isOurs) throw new ProofError("wrong-shard", `of shard ${proved.shard}, this page is for ${shard}`);
+      if (proved.kind !== "no-account" || (isOurs && accounts)) return { proved, ms };
+      if (isOurs && accounts === false) {
+        throw new ProofError("state", "this chain keeps no payment accounts: that one is missing proves nothing");
       }
-      return { proved, ms };
+      return { proved, ms, mind: "On the chain of a market or of the beacon this says nothing." };
     } catch (error) {
       if (!(error instanceof ProofError)) throw error;
       return { error, ms: performance.now() - start };
     }
   }
 
-  /** Asks one validator after the other until one answers. */
+  /** Asks one validator after the other until one proves its answer, and stays with that one. */
   async ask(subject: Subject): Promise<Verdict> {
     let failure: unknown = new Error("network.json names no validator");
+    let refused: Verdict | undefined;
+    const first = this.#next;
     for (let tries = 0; tries < this.#validators.length; tries++) {
-      const url = this.#validators[this.#next] as string;
+      const number = (first + tries) % this.#validators.length;
+      const options = { signal: AbortSignal.timeout(TIMEOUT_MS), ...(this.#beacon === undefined ? {} : { beacon: this.#beacon }) };
       try {
-        const file = await fetchProof(url, subject, this.#beacon === undefined ? {} : { beacon: this.#beacon });
-        return this.verify(file, subject);
+        const verdict = this.verify(await fetchProof(this.#validators[number] as string, subject, options), subject);
+        if (verdict.proved) {
+          this.#next = number;
+          return verdict;
+        }
+        refused = verdict;
       } catch (error) {
-        if (error instanceof ProofError) return { error, ms: 0 };
-        failure = error;
-        if (error instanceof FetchError && error.status === 404) break;
-        this.#next = (this.#next + 1) % this.#validators.length;
+        if (error instanceof ProofError) refused = { error, ms: 0 };
+        else if (!isMissing(failure)) failure = error;
       }
     }
+    // A 404 goes first, so that no bad answer keeps an id from being looked up as an account.
+    if (refused && !isMissing(failure)) return refused;
     throw failure;
   }
 
   async follow(): Promise<void> {
-    for (;;) {
+    for (let polls = 1; ; polls++) {
       try {
         const verdict = await this.ask({ finality: "newest" });
         const height = verdict.proved?.height;
+        if (height === undefined || height <= this.#highest || polls % TURN === 0) this.#next++;
         at("state").textContent = "";
         if (height === undefined || height > this.#highest) {
           this.#highest = height ?? this.#highest;
@@ -136,28 +163,41 @@ class Explorer {
     const answer = at("answer");
     answer.hidden = false;
     answer.replaceChildren("Looking…");
+    const notes: Content[] = [];
     try {
-      answer.replaceChildren(...card(await this.#find(text)));
+      answer.replaceChildren(...card(await this.#find(text, notes)), ...notes);
     } catch (error) {
-      answer.replaceChildren(make("p", "", messageOf(error)));
+      answer.replaceChildren(make("p", "", messageOf(error)), ...notes);
     }
   }
 
-  async #find(text: string): Promise<Verdict> {
+  /** What is said on the way and not proved goes into `notes`. */
+  async #find(text: string, notes: Content[]): Promise<Verdict> {
     if (/^\d{1,20}$/.test(text)) return this.ask({ finality: BigInt(text) });
     if (!/^[0-9a-f]{64}$/.test(text)) throw new Error("Neither a height nor an id: ids have 64 hexadecimal digits.");
     try {
       return await this.ask({ receipt: text });
     } catch (error) {
-      // What is no transaction may be an account.
-      if (!(error instanceof FetchError && error.status === 404)) throw error;
-      return this.ask({ account: text });
+      if (!isMissing(error)) throw error;
     }
+    notes.push(make("p", "", "A validator says that it knows no such transaction. That is not proved: it may be behind, "
+      + "have pruned the receipt, or withhold it."));
+    // What is no transaction may be an account.
+    const verdict = await this.ask({ account: text });
+    if (verdict.proved?.kind === "account") notes.pop();
+    return verdict;
   }
 }
 
+function isMissing(error: unknown): boolean {
+  return error instanceof FetchError && error.status === 404;
+}
+
 function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  if (!(error instanceof FetchError)) return error instanceof Error ? error.message : String(error);
+  // Nothing in it may close the quotation or turn the line around.
+  const word = error.message.slice(0, WORD_MAX).replace(/[^ -~]/g, " ");
+  return `A validator says, unverified: “${word}${error.message.length > WORD_MAX ? "…" : ""}”`;
 }
 
 function badge({ error, ms }: Verdict): HTMLElement {
@@ -209,11 +249,17 @@ function told(proved: Proved): [string, [string, Content][]] {
       return [`Asset ${proved.id}`, [["Supply", grouped(proved.supply)], ["Fees", grouped(proved.fees)]]];
     case "receipt": {
       const id: [string, Content] = ["Transaction", make("code", "", proved.transaction)];
-      if (proved.outcome === "rejected") return [`A refused transaction: ${proved.reason}`, [id]];
+      if (proved.outcome === "rejected") {
+        const mind = "It may have been applied at another height: this does not deny it.";
+        return [`A transaction that was refused at this height: ${proved.reason}`, [id, ["Mind", mind]]];
+      }
       const changes = proved.changes.map(({ account, asset, change }) => [link(account), String(asset), grouped(change)]);
       const events = proved.outcome === "market" && proved.events.length
         ? [["Events", proved.events.map(named).join(", ")] as [string, Content]] : [];
-      return ["A transaction that was applied", [id, ["Changes", table(["Account", "Asset", "Atoms"], changes)], ...events]];
+      const mind = "If it submitted an atomic transaction, that may abort all the same. If it paid to another shard, "
+        + "this proves that the money left, not that it arrived.";
+      return ["A transaction that was applied",
+        [id, ["Changes", table(["Account", "Asset", "Atoms"], changes)], ...events, ["Mind", mind]]];
     }
     case "entry":
       return ["An entry of a market", [["Key", make("code", "", proved.key)], ["Value", make("code", "", proved.value)]]];
@@ -225,6 +271,7 @@ function card(verdict: Verdict): Content[] {
   const titled = (title: string) => make("div", "title", make("h2", "", title), badge(verdict));
   if (!proved) return [titled("Not proved"), make("p", "", error?.message ?? "")];
   const [title, facts] = told(proved);
+  if (verdict.mind) facts.push(["Mind", verdict.mind]);
   const height = proved.newest === proved.height ? `${proved.height}` : `${proved.height}, under the signature of ${proved.newest}`;
   const all: [string, Content][] = [...facts, ["Height", height], ["Time", `${timeOf(proved.time)} UTC`],
     ["Shard, epoch", `${proved.shard}, ${proved.epoch}`], ["Header", make("code", "", proved.hash)]];
