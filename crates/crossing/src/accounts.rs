@@ -94,6 +94,11 @@ pub trait Accounts {
         None
     }
 
+    /// How much all accounts together can hold or send, where that may be less than they have available.
+    fn spendable(&self, _asset: AssetId) -> u128 {
+        u128::MAX
+    }
+
     /// Sums over all accounts: available and held.
     fn totals(&self, asset: AssetId) -> (u128, u128);
 }

@@ -104,6 +104,19 @@ impl Supply {
     /// The version of the encoding.
     pub const VERSION: u16 = 1;
 
+    /// Whether this shard has sent another, or holds for it, as much of an asset as that has received from here.
+    #[must_use]
+    pub fn covers(&self, to: ShardId, asset: AssetId, received: u128) -> bool {
+        let flow = self.flow(to, asset);
+        let covered = flow.sent.wrapping_add(flow.held_for);
+        covered.wrapping_sub(received).cast_signed() >= 0
+    }
+
+    fn flow(&self, to: ShardId, asset: AssetId) -> Flow {
+        let flow = self.assets.get(&asset).and_then(|line| line.flows.get(&to));
+        flow.copied().unwrap_or_default()
+    }
+
     /// Checks the local law for every asset.
     ///
     /// # Errors
@@ -218,11 +231,13 @@ pub fn audit(lines: &[Supply]) -> Result<GlobalSupply, AuditError> {
             add_line(sums, own).ok_or(AuditError::Global { asset: *asset })?;
         }
     }
-    for (asset, sums) in &global.assets {
+    for (asset, sums) in &mut global.assets {
+        // Last: a market may have burned what began on any shard.
+        let mut own = lines.iter().filter_map(|line| line.assets.get(asset));
+        let supply = own.try_fold(sums.supply, |sum, own| sum.checked_sub(own.burned));
         let whole = sums.balances.checked_add_signed(sums.in_flight);
-        if whole != Some(sums.supply) {
-            return Err(AuditError::Global { asset: *asset });
-        }
+        let supply = supply.filter(|supply| whole == Some(*supply));
+        sums.supply = supply.ok_or(AuditError::Global { asset: *asset })?;
     }
     Ok(global)
 }
@@ -237,11 +252,8 @@ fn check_cut(
         let Some(peer) = shards.get(from) else {
             return Err(AuditError::Missing { shard: *from });
         };
-        let line = peer.assets.get(&asset);
-        let theirs = line.and_then(|line| line.flows.get(&to));
-        let theirs = theirs.copied().unwrap_or_default();
-        let covered = theirs.sent.wrapping_add(theirs.held_for);
-        if covered.wrapping_sub(flow.received).cast_signed() < 0 {
+        if !peer.covers(to, asset, flow.received) {
+            let theirs = peer.flow(to, asset);
             return Err(AuditError::Cut {
                 from: *from,
                 to,
@@ -265,7 +277,6 @@ fn add_line(sums: &mut GlobalAsset, own: &AssetSupply) -> Option<()> {
     }
     sums.supply = sums.supply.checked_add(own.opening)?;
     sums.supply = sums.supply.checked_add(own.minted)?;
-    sums.supply = sums.supply.checked_sub(own.burned)?;
     Some(())
 }
 

@@ -18,7 +18,7 @@ use crate::message::Outcome;
 #[cfg(any(test, feature = "mutants"))]
 use crate::options::Mutation;
 use crate::participant::{OnOffer, Via, on_offer};
-use crate::transaction::{AtomicId, Cancel, SignedAtomic};
+use crate::transaction::{AtomicId, Cancel, DebitLeg, SignedAtomic};
 use crate::verified::Verified;
 
 pub(super) type Signed = Arc<Verified<SignedAtomic>>;
@@ -219,13 +219,16 @@ impl Crossing {
     }
 }
 
-pub(super) fn can_pay(
-    accounts: &impl Accounts,
-    account: AccountId,
-    asset: AssetId,
-    amount: u128,
-) -> bool {
-    accounts.exists(&account) && accounts.available(&account, asset) >= amount
+/// Whether all of these debits can be made.
+pub(super) fn can_pay(accounts: &impl Accounts, debits: &[DebitLeg]) -> bool {
+    debits.iter().all(|leg| {
+        let of_asset = debits.iter().filter(|other| other.asset == leg.asset);
+        let sum = of_asset.fold(0, |sum: u128, other| sum.saturating_add(other.amount));
+        let account = leg.account();
+        accounts.exists(&account)
+            && accounts.available(&account, leg.asset) >= leg.amount
+            && accounts.spendable(leg.asset) >= sum
+    })
 }
 
 pub(super) const fn ledger(account: AccountId, asset: AssetId) -> Event {

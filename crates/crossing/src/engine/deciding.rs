@@ -169,8 +169,7 @@ impl Crossing {
     fn act(&self, accounts: &mut impl Accounts, signed: &SignedAtomic) -> Option<Vec<Done>> {
         let transaction = &signed.transaction;
         let own = transaction.participant(self.shard());
-        let mut debits = own.into_iter().flat_map(|own| &own.debits);
-        if !debits.all(|leg| can_pay(accounts, leg.account(), leg.asset, leg.amount)) {
+        if own.is_some_and(|own| !can_pay(accounts, &own.debits)) {
             return None;
         }
         match &transaction.operation {

@@ -66,16 +66,12 @@ impl Crossing {
         decider: ShardId,
         own: &Participant,
     ) -> Answer {
-        let short = |accounts: &_, own: &Participant| {
-            let mut debits = own.debits.iter();
-            debits.any(|leg| !can_pay(accounts, leg.account(), leg.asset, leg.amount))
-        };
         #[cfg(any(test, feature = "mutants"))]
         if self.options.is(Mutation::YesWithoutHold) {
             let lock_versions = own.debits.iter().map(|_| 0).collect();
             return Answer::Yes { lock_versions };
         }
-        if short(&*accounts, own) {
+        if !can_pay(accounts, &own.debits) {
             return Answer::No(Reason::Funds);
         }
         let mut lock_versions = Vec::with_capacity(own.debits.len());

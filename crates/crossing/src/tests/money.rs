@@ -226,6 +226,18 @@ fn lines() -> [Supply; 2] {
 }
 
 #[test]
+fn a_shard_may_burn_more_than_it_began_with() {
+    let mut one = Shard::new(4, 1, &[(1, GOLD, 1)]);
+    let mut two = Shard::new(4, 2, &[(11, GOLD, 100)]);
+    two.transfer(11, (1, 1), 50).unwrap();
+    carry(&mut two, &mut one).unwrap();
+    one.crossing.burned(GOLD, 50).unwrap();
+    one.accounts.debit(&account(1), GOLD, 50).unwrap();
+    let global = audit(&[one.supply(), two.supply()]).unwrap();
+    assert_eq!(global.assets[&GOLD].supply, 51);
+}
+
+#[test]
 fn lines_of_all_shards_add_up_whatever_is_on_its_way() {
     let global = audit(&lines()).unwrap();
     let gold = GlobalAsset {

@@ -129,6 +129,10 @@ impl Accounts for MarketAccounts<'_> {
         joined.is_ok().then_some(done)
     }
 
+    fn spendable(&self, asset: AssetId) -> u128 {
+        self.totals(asset).0
+    }
+
     /// Whatever is in the market counts as available but for what is held: also collateral, insurance and fees.
     fn totals(&self, asset: AssetId) -> (u128, u128) {
         self.0.totals(asset)

@@ -92,6 +92,16 @@ impl Market {
         u128::try_from(present).unwrap_or(0)
     }
 
+    /// Requires that so much is in the market, and held for nobody. Free balances can be more: gains are paid when they are marked,
+    /// losses only as far as there is quote to pay them with.
+    pub(super) fn require_present(&self, asset: AssetId, amount: u128) -> Result<(), RejectCode> {
+        let held = self.held.get(&asset).copied().unwrap_or(0);
+        if amount > self.present(asset).saturating_sub(held) {
+            return Err(RejectCode::InsufficientFree);
+        }
+        Ok(())
+    }
+
     /// What is held on all accounts, by asset, from scratch.
     pub(super) fn held_from_scratch(&self) -> BTreeMap<AssetId, u128> {
         let mut sums = BTreeMap::new();
@@ -147,6 +157,8 @@ impl Abroad<'_> {
     /// # Errors
     /// 2001, 2005.
     pub fn hold(&mut self, id: AccountId, asset: AssetId, amount: u128) -> Result<(), RejectCode> {
+        self.market.account(&id).ok_or(RejectCode::NoAccount)?;
+        self.market.require_present(asset, amount)?;
         self.market.change_holds(id, asset, |free, held| {
             Some((free.checked_sub(amount)?, held.checked_add(amount)?))
         })
@@ -191,6 +203,7 @@ impl Abroad<'_> {
         if account.free_of(asset) < amount {
             return Err(RejectCode::InsufficientFree);
         }
+        self.market.require_present(asset, amount)?;
         self.market.debit_free(id, asset, amount)?;
         self.market.shift_abroad(asset, -signed(amount))
     }

@@ -166,6 +166,9 @@ impl Market {
             return Err(RejectCode::NoAsset);
         }
         self.debit_free(id, asset, amount)?;
+        if self.rules >= RulesNumber(2) {
+            self.require_present(asset, amount)?;
+        }
         let facts = self.asset_mut(asset)?;
         let withdrawn = facts.withdrawn.checked_add(amount);
         facts.withdrawn = withdrawn.ok_or(RejectCode::Overflow)?;

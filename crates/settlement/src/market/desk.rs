@@ -34,7 +34,7 @@ impl Market {
             holders: BTreeSet::new(),
             timers: BTreeSet::new(),
             doubts_of: BTreeSet::new(),
-            held: BTreeMap::new(),
+            held: self.held.clone(),
             journal: Vec::new(),
             noted: Tally::default(),
             tally: Tally::default(),
@@ -97,8 +97,9 @@ impl Market {
         for (key, budget) in self.budgets_of(id) {
             desk.put_budget(*key, Some(budget.clone()));
         }
-        // Nobody there changes them.
-        desk.put_holds(id, self.holds.get(&id).cloned());
+        // Nobody there changes them, and every desk has their sums.
+        desk.holds
+            .extend(self.holds.get(&id).map(|holds| (id, holds.clone())));
         for cross in self.crosses_of(id) {
             desk.put_doubt(*cross, self.doubts.get(cross).cloned());
         }

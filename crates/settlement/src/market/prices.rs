@@ -155,8 +155,13 @@ impl Market {
         id: InstrumentId,
         instrument: &Instrument,
     ) -> Result<i64, RejectCode> {
-        if let Life::Settled { price } = instrument.life {
-            return settled_cell(instrument, price).ok_or(RejectCode::NoPrice);
+        match instrument.life {
+            Life::Settled { price } => {
+                return settled_cell(instrument, price).ok_or(RejectCode::NoPrice);
+            }
+            // Its last price may still be here, and is not in a market that was restored.
+            Life::Purged => return Err(RejectCode::NoPrice),
+            _ => {}
         }
         let priced = self.prices.instruments.get(&id);
         priced.map(|priced| priced.mark).ok_or(RejectCode::NoPrice)

@@ -318,8 +318,7 @@ impl Market {
         let explanation = explanation.map_err(margin_code)?;
         let prices = explanation.feeds.iter().map(|of| self.prices_of(of));
         let prices = prices.collect::<Result<_, _>>()?;
-        let doubts = self.doubts.iter();
-        let doubts = doubts.filter(|(_, doubt)| doubt.account == id);
+        let doubts = self.crosses_of(id).zip(self.doubts_of(id));
         Ok(Reasons {
             outlook,
             explanation,
@@ -379,8 +378,19 @@ impl Market {
 
 /// The difference that a change of an account makes in margin's terms.
 fn difference(before: &Portfolio, after: &Portfolio) -> Result<Change, RejectCode> {
-    let mut legs: Vec<(InstrumentId, i64)> = after.positions().to_vec();
-    legs.extend(before.positions().iter().map(|(id, lots)| (*id, -lots)));
+    // An account can have more positions than a change has legs.
+    let changed = |of: &Portfolio, other: &Portfolio| {
+        let positions = of.positions().iter().copied();
+        let changed = positions.filter(|it| other.positions().binary_search(it).is_err());
+        changed.collect::<Vec<_>>()
+    };
+    let mut legs = changed(after, before);
+    for (id, lots) in changed(before, after) {
+        match legs.iter_mut().find(|(other, _)| *other == id) {
+            Some((_, now)) => *now -= lots,
+            None => legs.push((id, -lots)),
+        }
+    }
     let cash = after.cash().checked_sub(before.cash());
     Change::new(cash.ok_or(RejectCode::Overflow)?, &legs).map_err(margin_code)
 }

@@ -1,7 +1,7 @@
 //! Payoffs, marks and funding, recomputed by hand.
 
 use quorate_settlement::simulation::{ETH_FEED, QUOTE, round_of};
-use quorate_settlement::{Body, Event, Life};
+use quorate_settlement::{Body, Event, Life, Market};
 use quorate_types::RejectCode;
 
 use crate::support::{
@@ -164,4 +164,17 @@ fn funding_is_paid_once_a_round_and_to_the_atom() {
         let index = bench.market.instrument(PERPETUAL).unwrap().funding_index();
         assert_eq!(index, Some(2_000 + i64::try_from(step / 5).unwrap()));
     }
+}
+
+#[test]
+fn a_purged_instrument_has_the_price_that_it_has_in_a_market_that_was_restored() {
+    let mut bench = Bench::new();
+    settle(&mut bench, SPOT);
+    let page = Body::ExpirePage {
+        instrument: FUTURE,
+        accounts: 1,
+    };
+    bench.done(&[], page);
+    let restored = Market::restore(*bench.market.facts(), bench.market.entries()).unwrap();
+    assert_eq!(bench.market.mark_price(FUTURE), restored.mark_price(FUTURE));
 }

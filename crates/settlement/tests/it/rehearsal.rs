@@ -1,9 +1,9 @@
 //! Operations tried out, and transfers.
 
-use quorate_margin::{Lane, Verdict};
-use quorate_settlement::simulation::QUOTE;
+use quorate_margin::{Lane, Terms, Verdict};
+use quorate_settlement::simulation::{ETH_FEED, QUOTE, listing_of};
 use quorate_settlement::{Body, Bucket};
-use quorate_types::{AccountId, AssetId, RejectCode, Round};
+use quorate_types::{AccountId, AssetId, InstrumentId, RejectCode, Round};
 
 use crate::support::{ALICE, BOB, Bench, CALL, DOLLAR, IDLE, MALLORY, PERPETUAL, SPOT, id};
 
@@ -135,4 +135,20 @@ fn transfers_move_free_balances_and_nothing_else() {
     bench.done(&[IDLE], Body::CloseAccount);
     let late = bench.apply(&[BOB], transfer(IDLE, QUOTE, 1));
     assert_eq!(late, Err(RejectCode::Frozen));
+}
+
+#[test]
+fn an_account_with_many_positions_can_be_tried_out() {
+    let mut bench = Bench::new();
+    for instrument in (100..140).map(InstrumentId) {
+        let listing = listing_of(instrument, ETH_FEED, Terms::Perpetual);
+        let body = bench.setting.list(listing);
+        bench.done(&[], body);
+        bench.trade(ALICE, BOB, &[Bench::leg(instrument, 1, SPOT)]);
+    }
+    let trade = Body::Trade(vec![Bench::leg(PERPETUAL, 2, SPOT)]);
+    let signed = bench.signed(&[ALICE, BOB], trade);
+    let tried = bench.market.rehearse(&signed).unwrap();
+    let change = tried[0].changes[0].as_ref().unwrap();
+    assert_eq!(change.legs(), [(PERPETUAL, 2)]);
 }

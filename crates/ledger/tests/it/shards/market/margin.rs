@@ -122,3 +122,67 @@ fn what_is_posted_to_a_payment_shard_or_to_nobody_is_a_payment() {
     world.settle();
     assert_eq!((world.free(ONE, 0), world.free(TWO, 1)), (990, 1_010));
 }
+
+/// Gains are paid when they are marked, also those whose loser cannot pay.
+#[test]
+fn no_more_leaves_a_market_than_is_in_it() {
+    let mut world = World::trading(40_000);
+    let (asset, amount) = (QUOTE, 40_000 * DOLLAR);
+    let post = |person| {
+        world
+            .keys
+            .sign(&[(person, 0)], Operation::Post { asset, amount })
+    };
+    let mut operations = vec![post(0), post(1)];
+    let bought = Operation::Trade(vec![lots(-8_000)]);
+    operations.push(world.keys.sign(&[(0, 1), (1, 1)], bought));
+    let mut price = PRICE;
+    for round in 2..10 {
+        price = price / 100 * 91;
+        let round = round_of(round, 1_000 + round, price, &[], &[]);
+        operations.push(world.keys.price(ETH_FEED, round));
+    }
+    let account = world.people[0].id;
+    operations.push(world.keys.sign(&[], Operation::Mark { account }));
+    let amount = 90_000 * DOLLAR;
+    operations.push(
+        world
+            .keys
+            .sign(&[(0, 2)], Operation::Release { asset, amount }),
+    );
+    assert_eq!(world.operate(&operations), [None; 13]);
+    let there = world.shards[2].supply().assets[&QUOTE].available;
+    assert!(there < amount);
+
+    let short = [Some(RejectCode::InsufficientFree)];
+    let withdraw = |world: &mut World, amount, number| {
+        let destination = Hash32::ZERO;
+        let body = Operation::Withdraw {
+            asset,
+            amount,
+            destination,
+        };
+        world.operate(&[world.keys.sign(&[(0, number)], body)])
+    };
+    assert_eq!(withdraw(&mut world, there + 1, 3), short);
+    let leaves = world.send((MARKET, 0), (ONE, 2), there + 1, 4);
+    assert_eq!(world.shards[2].run(&[leaves]), short);
+    let too_much = swap(&world, 1, (there + 1, 5));
+    let asked = submit(&world.shards[1], &world.people[1], &too_much, 0);
+    assert_eq!(world.shard(TWO).run(&[asked]), [None]);
+    world.settle();
+    let outcome = Decision::Abort;
+    let status = world.shards[1].status(TWO, too_much.id());
+    assert_eq!(status, Some(AtomicStatus::Decided { outcome }));
+
+    // What is held for others is not there either.
+    let holds = swap(&world, 2, (30, 5));
+    let asked = submit(&world.shards[1], &world.people[1], &holds, 1);
+    assert_eq!(world.shard(TWO).run(&[asked]), [None]);
+    let asks = world.shards[1].delivery_to(&world.shards[2], 2);
+    assert_eq!(world.shards[2].run(&[asks]), [None]);
+    assert_eq!(withdraw(&mut world, there - 29, 5), short);
+    assert_eq!(withdraw(&mut world, there - 30, 6), [None]);
+    world.settle();
+    world.audit();
+}
