@@ -95,7 +95,7 @@ impl Blocks {
         let twins = self.twins.iter();
         let twins = twins.map(|(twin, authors)| authors.intersection(other.of_twins(*twin)));
         twins.fold(self.first.intersection(other.first).count(), |sum, both| {
-            sum + both.count()
+            sum.saturating_add(both.count())
         })
     }
 }

@@ -48,7 +48,7 @@ pub use source::{
     Submitter, TransactionStatus, ViewError,
 };
 pub use stream::Subscription;
-pub use submit::{BATCH_TRANSACTIONS_MAX, SubmitApi};
+pub use submit::SubmitApi;
 pub use sync::{RANDOM_ROUNDS_MAX, SyncApi, SyncSource, WITHDRAWALS_MAX};
 
 pub(crate) use drain::until_drained;

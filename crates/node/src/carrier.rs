@@ -160,6 +160,11 @@ pub trait Home: Send + 'static {
 
     /// Takes note of what came of a look.
     fn note(&mut self, _outcome: Outcome) {}
+
+    /// How many shards the network has, of which this one may have to [hear](Home::hear) that they have stopped.
+    fn shards(&self) -> u32 {
+        0
+    }
 }
 
 /// What brings the beacon a certificate, if it has none as new. A committee whose successor is in the beacon's newest record has no say

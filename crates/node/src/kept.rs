@@ -229,6 +229,9 @@ impl Kept {
     fn make_directory(&self) -> Result<(), KeystoreError> {
         let directory = &self.directory;
         fs::create_dir_all(directory).map_err(|source| failed(directory, source))?;
+        // What is written into it lasts only if its own name does.
+        let parent = fs::File::open(directory.join("..")).and_then(|parent| parent.sync_all());
+        parent.map_err(|source| failed(directory, source))?;
         if let Some((own, path)) = self.owner.as_ref().filter(|(_, path)| !path.exists()) {
             let line = format!("{}\n", own.to_hex());
             write_file(

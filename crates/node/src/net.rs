@@ -23,6 +23,7 @@ mod listener;
 mod server;
 mod tls;
 mod tracked;
+mod unsent;
 mod verifier;
 mod visit;
 
@@ -44,7 +45,7 @@ pub use verifier::WrongServer;
 pub use visit::{AddressFault, identity_at};
 
 pub(crate) use allowance::Allowance;
-pub(crate) use clients::{Clients, attended};
+pub(crate) use clients::{Clients, UNREAD_BYTES_MAX, attended};
 pub(crate) use server::serve_connections;
 pub(crate) use tracked::Connection;
 

@@ -26,6 +26,7 @@ mod founding;
 mod inbox;
 mod journal;
 mod knowledge;
+mod lanes;
 #[cfg(test)]
 mod largest;
 mod listen;
@@ -344,6 +345,7 @@ impl Node {
                 trust: &trust,
                 tables: &opened.tables,
                 peers: sync_clients(&channels_to),
+                faults: usize::from(committee.faults()),
                 above: restored.certified,
                 lost,
                 begins: of.filter(|_| begun == Begun::Missing),

@@ -2,6 +2,7 @@
 //! compile their code, and the library's, again. Here it sends anything that can be written, and mostly receives bytes.
 
 mod batch;
+mod lists;
 
 use std::marker::PhantomData;
 
@@ -9,6 +10,8 @@ use bytes::{Buf, Bytes};
 use prost::Message;
 use tonic::Status;
 use tonic::codec::{DecodeBuf, Decoder, EncodeBuf, Encoder};
+
+pub use self::lists::BATCH_TRANSACTIONS_MAX;
 
 /// A message of some method, on its way out.
 pub(crate) trait Outgoing: Send + Sync + 'static {
@@ -42,19 +45,15 @@ impl Incoming for Bytes {
 }
 
 macro_rules! messages {
-    ($($(#[$attribute:meta])* $message:ty,)*) => {
+    ($($message:ty,)*) => {
         $(
             impl Outgoing for $message {
-                $(#[$attribute])*
                 fn write(&self, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
-                    // Or a long one would be moved each time that the buffer grows.
-                    to.reserve(self.encoded_len());
-                    self.encode(to).map_err(|error| internal(&error))
+                    write(self, to)
                 }
             }
 
             impl Incoming for $message {
-                $(#[$attribute])*
                 fn read(bytes: Bytes) -> Result<Self, Status> {
                     Self::decode(bytes).map_err(|error| internal(&error))
                 }
@@ -65,11 +64,11 @@ macro_rules! messages {
 
 include!("generated/messages.rs");
 
-// Batches and their answers cost something for each transaction. With `#[inline]` they are compiled in the crates that send and
-// serve them, which are optimised further than this one (ADR 0058).
-messages! {
-    #[inline]
-    crate::submit::v1::BatchSubmitTransactionsRequest,
+#[inline]
+fn write(message: &impl Message, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
+    // Or a long one would be moved each time that the buffer grows.
+    to.reserve(message.encoded_len());
+    message.encode(to).map_err(|error| internal(&error))
 }
 
 #[cold]

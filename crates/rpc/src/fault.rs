@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::time::Duration;
 
+use prost::Message;
 use quorate_types::{
     AccountId, CeremonyId, ChainId, CodecError, Epoch, Height, IdentityKey, RandomRound,
     RejectCode, Round, ShardId, TransactionId,
 };
 use tonic::{Code, Status};
-use tonic_types::{ErrorDetails, StatusExt};
+use tonic_types::{ErrorDetails, RetryInfo, StatusExt, pb};
 
 use crate::common::v1::{ErrorReason, ItemFailure};
 use crate::convert::ConvertError;
@@ -522,8 +523,7 @@ impl From<ConvertError> for Fault {
 /// The reason in a status of this API; `None` for one that did not come from it.
 #[must_use]
 pub fn reason_of(status: &Status) -> Option<ErrorReason> {
-    let details = status.get_error_details();
-    let info = details.error_info()?;
+    let info = status.get_details_error_info()?;
     if info.domain != DOMAIN {
         return None;
     }
@@ -533,19 +533,42 @@ pub fn reason_of(status: &Status) -> Option<ErrorReason> {
 /// An entry of a status' `ErrorInfo.metadata`.
 #[must_use]
 pub fn metadata_of(status: &Status, key: &str) -> Option<String> {
-    let details = status.get_error_details();
-    details.error_info()?.metadata.get(key).cloned()
+    status.get_details_error_info()?.metadata.remove(key)
 }
 
 /// When a status says to try again.
 #[must_use]
 pub fn retry_after_of(status: &Status) -> Option<Duration> {
-    status.get_error_details().retry_info()?.retry_delay
+    // The library's own reading overflows at the least number of seconds.
+    let mut details = pb::Status::decode(status.details())
+        .ok()?
+        .details
+        .into_iter();
+    let retry = details.find(|detail| detail.type_url == RetryInfo::TYPE_URL)?;
+    let delay = pb::RetryInfo::decode(&retry.value[..]).ok()?.retry_delay?;
+    let nanos = Duration::from_nanos(delay.nanos.try_into().ok()?);
+    Duration::from_secs(delay.seconds.try_into().ok()?).checked_add(nanos)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_time_to_retry_that_cannot_be_is_none() {
+        let mut retry = pb::RetryInfo::default();
+        retry.retry_delay.get_or_insert_default().seconds = i64::MIN;
+        let sent = Status::from(Fault::pool_full(Duration::from_millis(250)));
+        let mut details = pb::Status::decode(sent.details()).unwrap();
+        for detail in &mut details.details {
+            if detail.type_url == RetryInfo::TYPE_URL {
+                detail.value = retry.encode_to_vec();
+            }
+        }
+        let lie = Status::with_details(sent.code(), "", details.encode_to_vec().into());
+        assert_eq!(reason_of(&lie), Some(ErrorReason::PoolFull));
+        assert_eq!((retry_after_of(&lie), metadata_of(&lie, "x")), (None, None));
+    }
 
     #[test]
     fn details_survive_the_wire() {

@@ -22,6 +22,7 @@ mod fault;
 mod generated;
 mod server;
 
+pub use codec::BATCH_TRANSACTIONS_MAX;
 pub use convert::{ConvertError, fixed_bytes, reject_code_of};
 pub use fault::{DOMAIN, Fault, metadata_of, reason_of, retry_after_of};
 pub use generated::quorate::{

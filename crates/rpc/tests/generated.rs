@@ -53,8 +53,9 @@ fn messages(descriptors: &FileDescriptorSet) -> String {
     let methods = services.flat_map(|service| &service.method);
     let types: BTreeSet<String> = methods
         .flat_map(|method| [method.input_type(), method.output_type()])
-        // These two have codecs of their own.
+        // These have codecs of their own.
         .filter(|name| !name.starts_with(".quorate.submit.v1.BatchSubmitTransactions"))
+        .filter(|name| *name != ".quorate.peer.v1.GetCommitsResponse")
         .map(|name| format!("    crate::generated{},\n", name.replace('.', "::")))
         .collect();
     let list = String::from_iter(types);

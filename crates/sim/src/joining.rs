@@ -9,7 +9,7 @@ use std::sync::Arc;
 use quorate_ledger::{KeyRange, StateChunk};
 use quorate_store::disk::MemoryDisk;
 use quorate_store::wal::Wal;
-use quorate_sync::{CommitRecord, Download, Place, Point, Request, Tail, Trust};
+use quorate_sync::{Choice, CommitRecord, Download, Offer, Point, Request, Tail, Trust};
 use quorate_types::{Certificate, Decode, Encode, Height, SortedSet, ValidatorIndex};
 use quorate_validator::{Carried, Logged};
 
@@ -66,13 +66,6 @@ enum Stage {
         offer: Offer,
         tail: Box<Tail>,
     },
-}
-
-/// A point and who offers it.
-struct Offer {
-    point: Point,
-    place: Place,
-    peers: Vec<ValidatorIndex>,
 }
 
 /// What comes of a step.
@@ -142,7 +135,7 @@ impl Joining {
         Ok(())
     }
 
-    /// The point that an earlier boot was at, if somebody still offers it; else the highest.
+    /// Looks for a point, first of all that which an earlier boot was at.
     fn search(&mut self, peers: &mut [Option<&mut Process>], hub: &mut Hub) {
         let stored = self
             .remains
@@ -150,11 +143,22 @@ impl Joining {
             .joining()
             .map(|joining| joining.point.clone());
         let height = stored.map(|point| point.certificate.header.height);
-        let mut best = height.and_then(|height| self.offers(Some(height), peers, hub));
-        if best.is_none() {
-            best = self.offers(None, peers, hub);
+        let mut begun = Choice::new(usize::from(hub.setup.committee.faults()));
+        let mut newest = begun.clone();
+        if height.is_some() {
+            self.offers(height, &mut begun, peers, hub);
         }
-        if let Some(offer) = best {
+        if !begun.is_sure() {
+            self.offers(None, &mut newest, peers, hub);
+        }
+        if let Some(offer) = begun.best_or(newest) {
+            // Asked for by its height, it is kept.
+            let height = Some(offer.place.header.height);
+            for index in &offer.peers {
+                if let Some(peer) = &mut peers[index.position()] {
+                    peer.sync_point(self.me, height, hub);
+                }
+            }
             let tail = Box::new(Tail::new(offer.place.clone()));
             self.say(hub, || {
                 format!("joins at height {}", offer.place.header.height)
@@ -170,12 +174,12 @@ impl Joining {
     fn offers(
         &self,
         height: Option<Height>,
+        choice: &mut Choice,
         peers: &mut [Option<&mut Process>],
         hub: &mut Hub,
-    ) -> Option<Offer> {
-        let mut best: Option<Offer> = None;
+    ) {
         for index in hub.peers(self.me).filter(|peer| !self.idle.contains(peer)) {
-            let ask = |peer: &mut Process, hub: &Hub| peer.sync_point(height, hub);
+            let ask = |peer: &mut Process, hub: &Hub| peer.sync_point(self.me, height, hub);
             let Some(bytes) = self.ask(index, peers, hub, ask) else {
                 continue;
             };
@@ -190,19 +194,8 @@ impl Joining {
             if found <= self.above || !self.carried.as_ref().is_some_and(forgotten) {
                 continue;
             }
-            match &mut best {
-                Some(offer) if offer.place.header.height == found => offer.peers.push(index),
-                Some(offer) if offer.place.header.height > found => {}
-                _ => {
-                    best = Some(Offer {
-                        point,
-                        place,
-                        peers: vec![index],
-                    });
-                }
-            }
+            choice.note(index, point, place);
         }
-        best
     }
 
     fn commits(
@@ -221,7 +214,7 @@ impl Joining {
         let point = offer.place.header.height;
         let from = tail.wanted().expect("it is not complete");
         let ask = |peer: &mut Process, hub: &Hub| {
-            let commits = peer.sync_commits(point, from, COMMITS_BYTES, hub)?;
+            let commits = peer.sync_commits(self.me, point, from, COMMITS_BYTES, hub)?;
             Some(
                 commits
                     .iter()
@@ -265,7 +258,7 @@ impl Joining {
         let point = offer.place.header.height;
         for Request { peer, start } in download.requests() {
             let ask = |peer: &mut Process, hub: &Hub| {
-                let snapshot = peer.sync_snapshot(point, hub)?;
+                let snapshot = peer.sync_snapshot(self.me, point, hub)?;
                 Some(snapshot.chunk(&start, CHUNK_BYTES).to_bytes())
             };
             let answer = self.ask(peer, peers, hub, ask);

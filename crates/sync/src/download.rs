@@ -1,5 +1,6 @@
 //! The state, chunk by chunk, from several peers at once.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_ledger::{ChunkError, KeyRange, StateChunk};
@@ -35,6 +36,8 @@ struct Peer {
     in_flight: usize,
     /// How often it had nothing to say since it last did.
     failures: u32,
+    /// Bytes of its last chunk.
+    gave: usize,
     banned: Option<Blame>,
 }
 
@@ -140,14 +143,16 @@ impl Download {
         requests
     }
 
-    /// The peer to ask next: who failed least, then who has least to do.
+    /// The peer to ask next: who failed least, then who has least to do, then who last gave most. So one that hands out crumbs keeps
+    /// no part to itself.
     fn idle_peer(&mut self) -> Option<ValidatorIndex> {
         let able = self
             .peers
             .iter_mut()
             .filter(|(_, peer)| peer.banned.is_none() && peer.in_flight < IN_FLIGHT_PER_PEER);
-        let (index, peer) =
-            able.min_by_key(|(index, peer)| (peer.failures, peer.in_flight, **index))?;
+        let (index, peer) = able.min_by_key(|(index, peer)| {
+            (peer.failures, peer.in_flight, Reverse(peer.gave), **index)
+        })?;
         peer.in_flight += 1;
         Some(*index)
     }
@@ -175,7 +180,7 @@ impl Download {
             peer.failures += 1;
             return Ok(None);
         };
-        peer.failures = 0;
+        (peer.failures, peer.gave) = (0, bytes.len());
         let verified = self.verify(bytes, &request.start);
         let (range, chunk) = match verified {
             Ok(verified) => verified,

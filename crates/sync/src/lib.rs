@@ -25,6 +25,7 @@
 //! deciding is a function of the DAG and the coins alone.
 #![forbid(unsafe_code)]
 
+mod choice;
 mod download;
 mod history;
 mod offers;
@@ -34,6 +35,7 @@ mod tail;
 mod term;
 mod withdrawals;
 
+pub use choice::{Choice, Offer};
 pub use download::{Blame, Download, Request};
 pub use history::{History, HistoryError};
 pub use offers::Offers;

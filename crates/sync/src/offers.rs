@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_ledger::{Execution, Snapshot};
-use quorate_types::{Commit, Header, Height, Round, TermStart, Timestamp};
+use quorate_types::{Commit, Header, Height, Round, TermStart, Timestamp, ValidatorIndex};
 
 use crate::tail::CommitRecord;
 
 /// Newest points that are kept though nobody asks for them.
 const POINTS_KEPT: usize = 4;
-/// Older points that are kept because somebody did.
-const POINTS_USED_MAX: usize = 4;
+/// Older points that are kept because somebody did, one for each member: so many liars less one cannot push out another's.
+const POINTS_USED_MAX: usize = 8;
 /// How long a point counts as used after the last request, in microseconds.
 const USED_MICROS: u64 = 120_000_000;
 
@@ -27,16 +27,17 @@ pub struct Offers {
     start: Height,
     /// Heights between two points.
     interval: u64,
-    /// Commits, consecutive up to the newest.
+    /// The commits of the points' tails and of the newest height's.
     commits: BTreeMap<Height, Arc<CommitRecord>>,
     points: BTreeMap<Height, Point>,
+    /// The point that each member last asked for, and when.
+    used: BTreeMap<ValidatorIndex, (Height, Timestamp)>,
 }
 
 #[derive(Debug)]
 struct Point {
     snapshot: Snapshot,
     leader_round: Round,
-    used: Option<Timestamp>,
 }
 
 impl Offers {
@@ -50,6 +51,7 @@ impl Offers {
             interval,
             commits: BTreeMap::new(),
             points: BTreeMap::new(),
+            used: BTreeMap::new(),
         }
     }
 
@@ -58,7 +60,6 @@ impl Offers {
         let point = Point {
             snapshot,
             leader_round: start.round,
-            used: None,
         };
         self.points.insert(start.height, point);
     }
@@ -75,7 +76,6 @@ impl Offers {
         let point = Point {
             snapshot,
             leader_round: head.leader_round,
-            used: None,
         };
         self.points.insert(head.height, point);
     }
@@ -113,7 +113,6 @@ impl Offers {
         let point = Point {
             snapshot: execution.snapshot.clone(),
             leader_round: commit.leader.round,
-            used: None,
         };
         self.points.insert(commit.height, point);
     }
@@ -131,10 +130,9 @@ impl Offers {
         let older = newest.len().saturating_sub(POINTS_KEPT);
         let mut used = 0;
         for height in newest[..older].iter().rev() {
-            let point = &self.points[height];
-            let recently = point
-                .used
-                .is_some_and(|used| now.micros_since(used) < USED_MICROS);
+            let mut asked = self.used.values();
+            let recently =
+                asked.any(|(point, at)| point == height && now.micros_since(*at) < USED_MICROS);
             if recently && used < POINTS_USED_MAX {
                 used += 1;
             } else {
@@ -146,31 +144,25 @@ impl Offers {
 
     /// Forgets commits that no kept or coming point's tail names.
     fn forget_commits(&mut self) {
-        let oldest = self.points.values().next().map(|point| point.leader_round);
-        let newest = self.commits.values().next_back();
-        let Some(round) = oldest.or_else(|| newest.map(|commit| commit.header.leader_round)) else {
-            return;
-        };
-        let least = round.back(self.gc_depth);
-        // The first below shows that no more are needed.
-        let mut below = self
-            .commits
-            .iter()
-            .rev()
-            .skip_while(|(_, commit)| commit.header.leader_round >= least);
-        if let Some((lowest, _)) = below.next() {
-            let lowest = *lowest;
-            self.commits = self.commits.split_off(&lowest);
-        }
+        let points = self.points.iter();
+        let points = points.map(|(height, point)| (*height, point.leader_round));
+        let newest = self.commits.last_key_value();
+        let newest = newest.map(|(height, commit)| (*height, commit.header.leader_round));
+        let tails = points.chain(newest).map(|(height, round)| {
+            let least = round.back(self.gc_depth);
+            // The first below shows that no more are needed.
+            let mut commits = self.commits.range(..=height).rev();
+            let below = commits.find(|(_, commit)| commit.header.leader_round < least);
+            below.map_or(Height(0), |(lowest, _)| *lowest)..=height
+        });
+        let tails: Vec<_> = tails.collect();
+        self.commits
+            .retain(|height, _| tails.iter().any(|tail| tail.contains(height)));
     }
 
     /// The height of a point: that at `height`, if there is one, or the newest at or below `certified`.
-    pub fn find(
-        &mut self,
-        height: Option<Height>,
-        certified: Height,
-        now: Timestamp,
-    ) -> Option<Height> {
+    #[must_use]
+    pub fn find(&self, height: Option<Height>, certified: Height) -> Option<Height> {
         let (height, leader_round) = match height {
             Some(height) if height > certified => return None,
             Some(height) => (height, self.points.get(&height)?.leader_round),
@@ -179,12 +171,12 @@ impl Offers {
                 (*height, point.leader_round)
             }
         };
-        if height > self.start && !self.has_tail(leader_round) {
-            return None;
-        }
-        let point = self.points.get_mut(&height)?;
-        point.used = Some(now);
-        Some(height)
+        (height <= self.start || self.has_tail(leader_round)).then_some(height)
+    }
+
+    /// A member joins at this point: it is kept for a while, instead of the one that the member asked for before.
+    pub fn keep_for(&mut self, member: ValidatorIndex, point: Height, now: Timestamp) {
+        self.used.insert(member, (point, now));
     }
 
     /// Whether the commits here go back as far as a point with this round needs.
@@ -197,14 +189,14 @@ impl Offers {
     }
 
     /// Commits from `from` downwards, about `bytes_max` bytes of them and at least one. `None`: the point is not on offer.
+    #[must_use]
     pub fn commits(
-        &mut self,
+        &self,
         point: Height,
         from: Height,
         bytes_max: usize,
-        now: Timestamp,
     ) -> Option<Vec<Arc<CommitRecord>>> {
-        self.points.get_mut(&point)?.used = Some(now);
+        self.points.get(&point)?;
         let mut bytes = 0;
         let commits = self.commits.range(..=from.min(point)).rev();
         let fit = commits.take_while(|(_, commit)| {
@@ -216,10 +208,9 @@ impl Offers {
     }
 
     /// The state at a point. `None`: the point is not on offer.
-    pub fn snapshot(&mut self, point: Height, now: Timestamp) -> Option<Snapshot> {
-        let point = self.points.get_mut(&point)?;
-        point.used = Some(now);
-        Some(point.snapshot.clone())
+    #[must_use]
+    pub fn snapshot(&self, point: Height) -> Option<Snapshot> {
+        Some(self.points.get(&point)?.snapshot.clone())
     }
 }
 

@@ -46,7 +46,7 @@ impl<V: LedgerView> BeaconService for BeaconApi<V> {
         // All of the engine is read, off the calling thread.
         let snapshot = state.snapshot;
         let read = move || snapshot.beacon().map(|beacon| beacon.with(describe));
-        let read = tasks::blocking(read).await;
+        let read = tasks::blocking_for_client(read).await;
         let described = read.map_err(|_| Fault::shutting_down())?;
         let mut answer = described.map_err(|error| internal(&error))?;
         answer.certificate = Some((&state.certificate).into());

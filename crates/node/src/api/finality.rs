@@ -91,7 +91,6 @@ impl<V: LedgerView> Follow<V> {
 mod tests {
     use super::*;
     use crate::api::source::tests::Certified;
-    use crate::api::stream::READ_AHEAD;
     use futures_util::StreamExt;
     use quorate_rpc::{ErrorReason, reason_of};
     use tokio::sync::Semaphore;
@@ -108,7 +107,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_reader_that_stops_is_cut_and_holds_nothing_but_what_was_read_ahead() {
+    async fn a_reader_that_stops_is_cut_and_holds_nothing() {
         let seats = Arc::new(Semaphore::new(1));
         let stream = follow(100, &seats).await;
         tokio::time::sleep(Duration::from_secs(9)).await;
@@ -117,8 +116,7 @@ mod tests {
         assert_eq!(seats.available_permits(), 1, "its place is free again");
         let events: Vec<_> = stream.collect().await;
         let (last, read) = events.split_last().unwrap();
-        assert_eq!(read.len(), READ_AHEAD);
-        assert!(read.iter().all(Result::is_ok));
+        assert!(read.is_empty(), "{} events were kept", read.len());
         let status = last.as_ref().unwrap_err();
         assert_eq!(reason_of(status), Some(ErrorReason::SlowConsumer));
     }

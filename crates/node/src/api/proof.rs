@@ -150,7 +150,7 @@ async fn shard_key<V: LedgerView>(view: &V, shard: ShardId) -> Result<Vec<u8>, F
     }
     let state = view.certified_state().await?;
     // All of the engine is read, off the calling thread.
-    let read = tasks::blocking(move || {
+    let read = tasks::blocking_for_client(move || {
         let prove = |beacon: &Beacon| EpochProof::new(beacon.record(), &state.certificate, shard);
         state.snapshot.beacon().map(|beacon| beacon.with(prove))
     });

@@ -77,7 +77,7 @@ pub(super) async fn find(
         }
     }
     let view = Arc::clone(view);
-    let read = tasks::blocking(move || view.signature(round));
+    let read = tasks::blocking_for_client(move || view.signature(round));
     let found = read.await.unwrap_or(Err(ViewError::Stopped))?;
     Ok(found.map(|signature| (round, signature)))
 }

@@ -30,8 +30,8 @@ use super::source::{LedgerView, Operator, Submitter};
 use super::starting::StartingApi;
 use super::submit::SubmitApi;
 use crate::net::{
-    ClientListener, Clients, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, ServeError, attended,
-    serve_connections,
+    ClientListener, Clients, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, ServeError, UNREAD_BYTES_MAX,
+    attended, serve_connections,
 };
 
 /// Most clients connected at once; fewer where files run short.
@@ -48,6 +48,8 @@ const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 /// Longest frame that a client may send: batches are far longer than the usual 16 KiB.
 const FRAME_BYTES_MAX: u32 = 64 * 1024;
+/// Longest request for health or reflection, which has some names. Answers repeat them.
+const NAME_BYTES_MAX: usize = 4 * 1024;
 
 /// Times of the public services.
 #[derive(Clone, Copy, Debug)]
@@ -60,6 +62,8 @@ pub struct ApiOptions {
     pub wait_max: Duration,
     /// Most bytes of requests under way, of all clients together.
     pub request_bytes_max: usize,
+    /// Most bytes of answers that are not read, of all clients together.
+    pub unread_bytes_max: usize,
 }
 
 impl Default for ApiOptions {
@@ -70,6 +74,7 @@ impl Default for ApiOptions {
             slow_consumer: Duration::from_secs(10),
             wait_max: Duration::from_secs(30),
             request_bytes_max: 64 << 20,
+            unread_bytes_max: UNREAD_BYTES_MAX,
         }
     }
 }
@@ -123,6 +128,7 @@ pub async fn serve_public<V: LedgerView, S: Submitter>(
     }
     let services = metered(services, options.request_bytes_max);
     let clients = Clients::new(listener, "clients", PUBLIC_CONNECTIONS_MAX);
+    let clients = clients.bearing(options.unread_bytes_max);
     serve_grpc(clients, services, &drain, shutdown).await
 }
 
@@ -202,10 +208,13 @@ fn services(health: &Health, names: &[&str]) -> Result<Routes, ServeError> {
             .iter()
             .fold(builder, |builder, name| builder.with_service_name(*name))
     };
-    Ok(Routes::new(health.server())
-        .add_service(reflection().build_v1()?)
-        // Many clients still ask in the older version alone.
-        .add_service(reflection().build_v1alpha()?))
+    // Many clients still ask in the older version alone.
+    let (newer, older) = (reflection().build_v1()?, reflection().build_v1alpha()?);
+    Ok(
+        Routes::new(health.server().max_decoding_message_size(NAME_BYTES_MAX))
+            .add_service(newer.max_decoding_message_size(NAME_BYTES_MAX))
+            .add_service(older.max_decoding_message_size(NAME_BYTES_MAX)),
+    )
 }
 
 fn operators(listener: impl Into<ClientListener>) -> Clients {

@@ -120,7 +120,7 @@ impl SettlementApi {
         look: impl FnOnce(&mut Market) -> T + Send + 'static,
     ) -> Result<T, Fault> {
         let market = self.view.market();
-        let looked = tasks::blocking(move || market.with(look)).await;
+        let looked = tasks::blocking_for_client(move || market.with(look)).await;
         looked.map_err(|_| Fault::shutting_down())
     }
 

@@ -5,7 +5,7 @@
 
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -19,12 +19,20 @@ use super::drain::Drain;
 use crate::tasks;
 
 /// Events read ahead of a subscriber.
-pub(super) const READ_AHEAD: usize = 16;
+const READ_AHEAD: usize = 16;
+
+/// What was read ahead.
+type Queue<T> = Mutex<mpsc::Receiver<T>>;
+
+fn lock<T>(queue: &Queue<T>) -> MutexGuard<'_, mpsc::Receiver<T>> {
+    // A channel has no half-done states.
+    queue.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// Events of one subscription, then the reason of its end.
 #[derive(Debug)]
 pub struct Subscription<T> {
-    events: mpsc::Receiver<T>,
+    events: Arc<Queue<T>>,
     end: Arc<OnceLock<Fault>>,
     ended: bool,
 }
@@ -36,7 +44,8 @@ impl<T> Stream for Subscription<T> {
         if self.ended {
             return Poll::Ready(None);
         }
-        self.events.poll_recv(context).map(|event| match event {
+        let polled = lock(&self.events).poll_recv(context);
+        polled.map(|event| match event {
             Some(event) => Some(Ok(event)),
             None => {
                 self.ended = true;
@@ -51,6 +60,7 @@ impl<T> Stream for Subscription<T> {
 #[derive(Debug)]
 pub(super) struct Outlet<T> {
     sender: mpsc::Sender<T>,
+    queue: Weak<Queue<T>>,
     patience: Duration,
 }
 
@@ -59,7 +69,14 @@ impl<T> Outlet<T> {
     pub(super) async fn send(&self, event: T) -> Result<(), Fault> {
         match self.sender.send_timeout(event, self.patience).await {
             Ok(()) => Ok(()),
-            Err(SendTimeoutError::Timeout(_)) => Err(Fault::slow_consumer()),
+            Err(SendTimeoutError::Timeout(_)) => {
+                // Its seat goes to the next, so nothing is kept for it. It resumes after what it has read.
+                if let Some(queue) = self.queue.upgrade() {
+                    let mut queue = lock(&queue);
+                    while queue.try_recv().is_ok() {}
+                }
+                Err(Fault::slow_consumer())
+            }
             Err(SendTimeoutError::Closed(_)) => Err(Fault::shutting_down()),
         }
     }
@@ -78,10 +95,12 @@ where
     F: Future<Output = Fault> + Send + 'static,
 {
     let (sender, events) = mpsc::channel(READ_AHEAD);
+    let events = Arc::new(Mutex::new(events));
     let end = Arc::new(OnceLock::new());
     let why = end.clone();
     let task = run(Outlet {
         sender: sender.clone(),
+        queue: Arc::downgrade(&events),
         patience,
     });
     tasks::spawn(async move {

@@ -25,8 +25,6 @@ use super::source::{
     Accepted, LedgerView, OutcomeView, SubmitError, Submitter, TransactionStatus, internal,
 };
 
-/// Most transactions of one batch: more only delays the first one's answer.
-pub const BATCH_TRANSACTIONS_MAX: usize = 4_096;
 /// Most bytes of one request: a batch that fills a block.
 pub(super) const SUBMIT_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Most calls that wait for an outcome at once; each looks again at every height.
@@ -148,10 +146,6 @@ impl<V: LedgerView, S: Submitter> SubmitService for SubmitApi<V, S> {
         let transactions = request.into_inner().transactions;
         if transactions.is_empty() {
             return Err(Fault::invalid_field("transactions", "absent").into());
-        }
-        if transactions.len() > BATCH_TRANSACTIONS_MAX {
-            let fault = Fault::too_many("transactions", transactions.len(), BATCH_TRANSACTIONS_MAX);
-            return Err(fault.into());
         }
         let checks: Vec<Result<(), Fault>> = transactions.iter().map(check_length).collect();
         let good = transactions.into_iter().zip(&checks);

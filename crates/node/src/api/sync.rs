@@ -14,8 +14,7 @@ use quorate_rpc::peer::v1::{
 };
 use quorate_rpc::{ConvertError, Fault, fixed_bytes};
 use quorate_sync::{CommitRecord, Point, Term, Withdrawal};
-use quorate_types::{Certificate, Encode, Hash32, Height, RandomRound, Signature};
-use tokio::sync::Semaphore;
+use quorate_types::{Certificate, Encode, Hash32, Height, RandomRound, Signature, ValidatorIndex};
 use tonic::{Request, Response, Status};
 
 use super::source::ViewError;
@@ -35,16 +34,17 @@ pub const WITHDRAWALS_MAX: usize = 1024;
 const WITHDRAWALS_BYTES_MAX: usize = 1024 * 1024;
 /// Most bytes of one request: all are small.
 const REQUEST_BYTES_MAX: usize = 4096;
-/// Answers that are computed at a time, for all callers together: those who keep up come first.
-const ANSWERS_AT_ONCE: usize = 2;
 
 /// What the service needs of the validator. `None` stands for a point that is not kept.
 pub trait SyncSource: Send + Sync + 'static {
-    /// The point at a height, or the newest one. It is kept for a while from then on.
+    /// The point at a height, or the newest one.
     fn point(
         &self,
         height: Option<Height>,
     ) -> impl Future<Output = Result<Option<Point>, ViewError>> + Send;
+
+    /// A member joins at this point, which is to be kept for a while.
+    fn keep_for(&self, _member: ValidatorIndex, _point: Height) {}
 
     /// Commits of the point's tail from `from` downwards: at least one, and no more once `bytes_max` is passed.
     fn commits(
@@ -100,17 +100,13 @@ pub trait SyncSource: Send + Sync + 'static {
 #[derive(Clone, Debug)]
 pub struct SyncApi<S> {
     source: Arc<S>,
-    room: Arc<Semaphore>,
 }
 
 impl<S: SyncSource> SyncApi<S> {
     /// The service of one validator.
     #[must_use]
-    pub fn new(source: Arc<S>) -> Self {
-        Self {
-            source,
-            room: Arc::new(Semaphore::new(ANSWERS_AT_ONCE)),
-        }
+    pub const fn new(source: Arc<S>) -> Self {
+        Self { source }
     }
 
     pub(crate) fn into_server(self) -> SyncServiceServer<Self> {
@@ -119,10 +115,12 @@ impl<S: SyncSource> SyncApi<S> {
 }
 
 /// Refuses callers that did not prove to be members.
-fn require_member<T>(request: &Request<T>) -> Result<(), Fault> {
+fn require_member<T>(request: &Request<T>) -> Result<ValidatorIndex, Fault> {
     let identity = PeerIdentity::of(request.extensions());
     let member = identity.filter(|identity| !identity.is_guest);
-    member.map(|_| ()).ok_or_else(Fault::unauthenticated_peer)
+    member
+        .map(|member| member.index)
+        .ok_or_else(Fault::unauthenticated_peer)
 }
 
 fn height(value: Option<u64>, field: &'static str) -> Result<Height, Fault> {
@@ -137,10 +135,14 @@ impl<S: SyncSource> SyncService for SyncApi<S> {
         &self,
         request: Request<GetSyncPointRequest>,
     ) -> Result<Response<GetSyncPointResponse>, Status> {
-        require_member(&request)?;
+        let member = require_member(&request)?;
         let wanted = request.into_inner().height.map(Height);
         let point = self.source.point(wanted).await.map_err(Fault::from)?;
         let point = point.ok_or_else(Fault::sync_point_gone)?;
+        // Who asks for the newest may only look, and go on with another.
+        if let Some(height) = wanted {
+            self.source.keep_for(member, height);
+        }
         Ok(Response::new(GetSyncPointResponse {
             point: point.to_bytes().into(),
         }))
@@ -150,9 +152,10 @@ impl<S: SyncSource> SyncService for SyncApi<S> {
         &self,
         request: Request<GetCommitsRequest>,
     ) -> Result<Response<GetCommitsResponse>, Status> {
-        require_member(&request)?;
+        let member = require_member(&request)?;
         let request = request.into_inner();
         let point = height(request.point, "point")?;
+        self.source.keep_for(member, point);
         let from = height(request.from_height, "from_height")?;
         let found = self.source.commits(point, from, COMMITS_BYTES_MAX).await;
         let found = found.map_err(Fault::from)?;
@@ -181,12 +184,11 @@ impl<S: SyncSource> SyncService for SyncApi<S> {
         &self,
         request: Request<GetStateChunkRequest>,
     ) -> Result<Response<GetStateChunkResponse>, Status> {
-        require_member(&request)?;
+        let member = require_member(&request)?;
         let request = request.into_inner();
         let point = height(request.point, "point")?;
+        self.source.keep_for(member, point);
         let start = fixed_bytes(&request.start, "start").map_err(Fault::from)?;
-        let room = self.room.acquire().await;
-        let _room = room.map_err(|_| Fault::shutting_down())?;
         let found = self
             .source
             .chunk(point, Hash32(start), CHUNK_BYTES_MAX)
@@ -207,8 +209,6 @@ impl<S: SyncSource> SyncService for SyncApi<S> {
         if to == Height(0) {
             return Err(Fault::invalid_field("to_height", "genesis has no certificate").into());
         }
-        let room = self.room.acquire().await;
-        let _room = room.map_err(|_| Fault::shutting_down())?;
         let found = self.source.certificates_to(to, CERTIFICATES_MAX).await;
         let certificates = found.map_err(Fault::from)?;
         let encoded = certificates
@@ -225,8 +225,6 @@ impl<S: SyncSource> SyncService for SyncApi<S> {
     ) -> Result<Response<GetRandomnessResponse>, Status> {
         require_member(&request)?;
         let above = RandomRound(request.into_inner().above_round);
-        let room = self.room.acquire().await;
-        let _room = room.map_err(|_| Fault::shutting_down())?;
         let found = self.source.randomness(above, RANDOM_ROUNDS_MAX).await;
         let signatures = found.map_err(Fault::from)?;
         let signatures: Vec<u8> = signatures.iter().flat_map(|it| it.0).collect();
@@ -242,8 +240,6 @@ impl<S: SyncSource> SyncService for SyncApi<S> {
         require_member(&request)?;
         let request = request.into_inner();
         let numbers = request.from_number..request.below_number;
-        let room = self.room.acquire().await;
-        let _room = room.map_err(|_| Fault::shutting_down())?;
         let found = self.source.withdrawals(numbers, WITHDRAWALS_MAX).await;
         let (mut withdrawals, mut bytes) = (Vec::new(), 0);
         for withdrawal in found.map_err(Fault::from)? {

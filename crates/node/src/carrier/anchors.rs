@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_beacon::Operation;
 use quorate_ledger::duties::record::piece;
-use quorate_rpc::beacon::v1::GetBeaconResponse;
+use quorate_rpc::beacon::v1::{BeaconShard, GetBeaconResponse};
 use quorate_types::{
     Certificate, Committee, Decode, Encode, Epoch, EpochProof, EpochRecord, Height, RejectCode,
     ShardId, TransactionId,
@@ -128,7 +128,7 @@ impl<H: Home> Anchors<H> {
         beacon: &Remote,
         answer: &GetBeaconResponse,
     ) -> Result<(), Trouble> {
-        for other in &answer.shards {
+        for other in listed(answer, self.home.shards()) {
             let (shard, epoch) = (ShardId(other.shard), Epoch(other.epoch()));
             let Some(stopped) = other.stopped.as_ref().filter(|_| shard != self.shard) else {
                 continue;
@@ -152,6 +152,12 @@ impl<H: Home> Anchors<H> {
         }
         Ok(())
     }
+}
+
+/// What a validator says of the shards that there are, once of each: its list is its word alone.
+fn listed(answer: &GetBeaconResponse, shards: u32) -> Vec<&BeaconShard> {
+    let of = |shard| answer.shards.iter().find(|it| it.shard == shard);
+    (1..=shards).filter_map(of).collect()
 }
 
 /// What came of handing in what the beacon has said.
@@ -189,4 +195,22 @@ fn known(beacon: &Remote, answer: &GetBeaconResponse, shard: ShardId) -> Result<
             .as_ref()
             .is_some_and(|stopped| stopped.shown_height.is_none()),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shards_that_a_validator_makes_up_or_repeats_are_not_looked_at() {
+        let shards = [u32::MAX, 2, 2, 0, 1, 3].map(|shard| BeaconShard {
+            shard,
+            ..BeaconShard::default()
+        });
+        let answer = GetBeaconResponse {
+            shards: shards.into(),
+            ..GetBeaconResponse::default()
+        };
+        assert!(listed(&answer, 2).iter().map(|it| it.shard).eq([1, 2]));
+    }
 }

@@ -3,17 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
-use http_body_util::BodyExt;
 use quorate_rpc::Fault;
 use tokio::sync::Semaphore;
 use tonic::Status;
 use tonic::service::Routes;
 
 use super::incoming::PeerIdentity;
+use super::unsent::until_sent;
 
 /// Most calls of one peer that run, or whose answers it has not read: its subscription, its requests for blocks and those for
 /// state. Each may hold an answer of some mebibytes.
@@ -43,10 +42,6 @@ async fn call(State(places): State<Places>, request: Request, next: Next) -> Res
         return Status::from(fault).into_http();
     };
     // The place is free once the answer is read, or the peer has gone.
-    next.run(request).await.map(|body| {
-        Body::new(body.map_frame(move |frame| {
-            let _held = &place;
-            frame
-        }))
-    })
+    let place = Arc::new(place);
+    until_sent(next.run(request).await, move |_| Arc::clone(&place))
 }

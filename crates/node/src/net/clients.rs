@@ -3,31 +3,42 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use axum::body::Body;
 use axum::extract::Request;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
 use axum::middleware::{Next, from_fn};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use futures_util::stream::{BoxStream, unfold};
-use http_body_util::BodyExt;
+use quorate_rpc::Fault;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tokio_util::either::Either;
 use tokio_util::sync::CancellationToken;
+use tonic::Status;
 use tonic::service::Routes;
 
 use super::accept::Accepting;
 use super::listener::{ClientListener, SocketFile};
 use super::tracked::{Caller, Tracked};
+use super::unsent::{Piece, Unsent, until_sent};
 use crate::open_files;
 
 /// Who has asked for nothing for less than this is not sent away: requests may be on their way.
 const QUIET_LEAST: Duration = Duration::from_secs(1);
 /// How often it is looked whether somebody can be sent away by now, and whether files run short.
 const LOOK: Duration = Duration::from_millis(250);
+/// Most bytes of answers that a listener's clients have not read, unless it is told otherwise.
+pub(crate) const UNREAD_BYTES_MAX: usize = 256 << 20;
+/// What an answer counts for besides its bytes: the buffers of its call.
+const CALL_BYTES: usize = 16 << 10;
+/// Calls of all clients of a listener from which on each has only [`CALLS_ALWAYS`].
+const CALLS_CROWDED: usize = 16_384;
+/// Calls that a client may have however many others have.
+const CALLS_ALWAYS: usize = 16;
 
 /// A listener for clients.
 pub(crate) struct Clients {
@@ -40,6 +51,14 @@ pub(crate) struct Clients {
 pub(crate) struct Client {
     state: Mutex<Calls>,
     sent_away: CancellationToken,
+    all: Arc<All>,
+}
+
+/// What the clients of a listener have together.
+#[derive(Debug)]
+struct All {
+    running: AtomicUsize,
+    unsent: Arc<Unsent>,
 }
 
 #[derive(Debug)]
@@ -53,6 +72,7 @@ struct Calls {
 #[derive(Debug)]
 struct Places {
     most: usize,
+    all: Arc<All>,
     taken: Mutex<BTreeMap<u64, Arc<Client>>>,
     /// The number of the next place: none is given twice.
     next: AtomicU64,
@@ -77,11 +97,21 @@ impl Clients {
             accepting: Accepting::new(listener.into(), whom),
             places: Arc::new(Places {
                 most,
+                all: Arc::new(All {
+                    running: AtomicUsize::new(0),
+                    unsent: Arc::new(Unsent::new(UNREAD_BYTES_MAX)),
+                }),
                 taken: Mutex::default(),
                 next: AtomicU64::new(0),
                 freed: Notify::new(),
             }),
         }
+    }
+
+    /// With another bound than [`UNREAD_BYTES_MAX`].
+    pub(crate) fn bearing(self, unread_bytes_max: usize) -> Self {
+        self.places.all.unsent.bound(unread_bytes_max);
+        self
     }
 
     /// The file to remove when nobody is accepted any more, but before this is dropped.
@@ -134,6 +164,7 @@ impl Places {
                 quiet_since: Instant::now(),
             }),
             sent_away: CancellationToken::new(),
+            all: Arc::clone(&self.all),
         });
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         self.taken().insert(number, Arc::clone(&client));
@@ -180,18 +211,30 @@ impl Client {
     }
 }
 
-/// A call of a client that runs, or whose answer it has not read.
+/// A call of a client that runs.
 struct Call(Arc<Client>);
 
 impl Call {
     fn new(client: &Arc<Client>) -> Self {
         client.calls().running += 1;
+        client.all.running.fetch_add(1, Ordering::Relaxed);
         Self(Arc::clone(client))
+    }
+
+    fn is_one_too_many(&self) -> bool {
+        self.0.all.running.load(Ordering::Relaxed) > CALLS_CROWDED
+            && self.0.calls().running > CALLS_ALWAYS
+    }
+
+    /// Counts a piece of its answer.
+    fn hold(&self, bytes: usize) -> Piece {
+        self.0.all.unsent.hold(bytes, &self.0.sent_away)
     }
 }
 
 impl Drop for Call {
     fn drop(&mut self) {
+        self.0.all.running.fetch_sub(1, Ordering::Relaxed);
         let mut calls = self.0.calls();
         calls.running -= 1;
         calls.quiet_since = Instant::now();
@@ -204,12 +247,19 @@ pub(crate) fn attended(services: Routes) -> Routes {
 }
 
 async fn call(request: Request, next: Next) -> Response {
-    let call = Caller::of::<Arc<Client>>(request.extensions()).map(Call::new);
-    next.run(request).await.map(|body| {
-        Body::new(body.map_frame(move |frame| {
-            let _running = &call;
-            frame
-        }))
+    let Some(call) = Caller::of::<Arc<Client>>(request.extensions()).map(Call::new) else {
+        return next.run(request).await;
+    };
+    if call.is_one_too_many() {
+        let kind = request.headers().get(CONTENT_TYPE);
+        if kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {
+            return Status::from(Fault::too_many_streams(CALLS_ALWAYS, LOOK)).into_http();
+        }
+        return StatusCode::TOO_MANY_REQUESTS.into_response();
+    }
+    let mut overhead = Some(CALL_BYTES);
+    until_sent(next.run(request).await, move |bytes| {
+        call.hold(bytes + overhead.take().unwrap_or(0))
     })
 }
 
@@ -218,6 +268,16 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+
+    #[tokio::test]
+    async fn where_calls_are_too_many_each_client_still_has_a_few() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let places = Clients::new(listener, "clients", 2).places;
+        let ((greedy, _), (modest, _)) = (places.take(false).await, places.take(false).await);
+        let many: Vec<Call> = (0..CALLS_CROWDED).map(|_| Call::new(&greedy)).collect();
+        assert!(!many[0].is_one_too_many() && Call::new(&greedy).is_one_too_many());
+        assert!(!Call::new(&modest).is_one_too_many());
+    }
 
     #[tokio::test(start_paused = true)]
     async fn who_is_at_work_keeps_the_place_and_who_is_not_gives_it() {

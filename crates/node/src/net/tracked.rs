@@ -111,19 +111,18 @@ impl Tracked {
         self
     }
 
-    /// What the stream does, but an error where it would wait though it is cut.
+    /// What the stream does, but an error where it would wait though it is cut or the other side is sent away: that may never read.
     fn unless_cut<T>(
         &mut self,
         context: &mut Context<'_>,
         poll: impl FnOnce(Pin<&mut dyn Stream>, &mut Context<'_>) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
-        match (poll(Pin::new(&mut *self.stream), context), &mut self.cut) {
-            (Poll::Pending, Some(cut)) => {
-                let cut = cut.as_mut().poll(context);
-                cut.map(|()| Err(io::ErrorKind::ConnectionAborted.into()))
-            }
-            (polled, _) => polled,
+        let polled = poll(Pin::new(&mut *self.stream), context);
+        let mut ends = [&mut self.cut, &mut self.sent_away].into_iter().flatten();
+        if polled.is_pending() && ends.any(|end| end.as_mut().poll(context).is_ready()) {
+            return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
+        polled
     }
 
     /// Whether nothing more is read from the other side.
@@ -196,5 +195,28 @@ impl AsyncWrite for Tracked {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.unless_cut(context, |stream, context| stream.poll_shutdown(context))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::io::{AsyncWriteExt, duplex};
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn who_is_sent_away_is_not_waited_for_to_read() {
+        let (ours, _theirs) = duplex(8);
+        let sent_away = CancellationToken::new();
+        let mut ours = Tracked::new(ours, (), ()).until(sent_away.clone());
+        let mut written = Box::pin(ours.write_all(&[0; 9]));
+        let minute = Duration::from_secs(60);
+        assert!(timeout(minute, &mut written).await.is_err());
+        sent_away.cancel();
+        let error = timeout(minute, written).await.unwrap().unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::ConnectionAborted);
     }
 }

@@ -21,6 +21,7 @@ use tokio::sync::{Notify, watch};
 
 use super::archive::withdrawals;
 use super::error::NodeError;
+use super::lanes::Lane;
 use super::market::MarketDoor;
 use super::readiness::Wait;
 use super::shared::Shared;
@@ -30,7 +31,6 @@ use crate::api::{
     StoreSizes, SyncSource, TransactionStatus, ViewError,
 };
 use crate::conviction::Conviction;
-use crate::tasks;
 
 /// One validator, behind all services.
 pub(crate) struct Service {
@@ -61,21 +61,22 @@ impl Service {
     /// Runs a read that may touch the disk off the calling thread.
     pub(super) async fn read<T: Send + 'static>(
         &self,
+        lane: Lane,
         read: impl FnOnce(&Shared) -> Result<T, ViewError> + Send + 'static,
     ) -> Result<T, ViewError> {
-        self::read(&self.shared, read).await
+        self::read(&self.shared, lane, read).await
     }
 }
 
 /// Runs a read that may touch the disk off the calling thread.
 pub(super) async fn read<T: Send + 'static>(
     shared: &Arc<Shared>,
+    lane: Lane,
     read: impl FnOnce(&Shared) -> Result<T, ViewError> + Send + 'static,
 ) -> Result<T, ViewError> {
-    let shared = Arc::clone(shared);
-    tasks::blocking(move || read(&shared))
-        .await
-        .unwrap_or(Err(ViewError::Stopped))
+    let theirs = Arc::clone(shared);
+    let done = shared.lanes.run(lane, move || read(&theirs));
+    done.await.unwrap_or(Err(ViewError::Stopped))
 }
 
 impl From<NodeError> for ViewError {
@@ -88,6 +89,14 @@ impl From<NodeError> for ViewError {
 fn certificate(shared: &Shared, height: Height) -> Result<Certificate, ViewError> {
     let found = shared.archive.certificate(height)?;
     found.ok_or_else(|| missing(shared, height))
+}
+
+/// At most `count` consecutive certificates.
+fn certificates(shared: &Shared, from: Height, count: u32) -> Result<Vec<Certificate>, ViewError> {
+    let end = from.0.saturating_add(u64::from(count));
+    (from.0..end.min(shared.archive.certified().0 + 1))
+        .map(|height| certificate(shared, Height(height)))
+        .collect()
 }
 
 /// Why nothing is stored at a height that was certified: state sync has passed over it, or the store is damaged.
@@ -118,7 +127,7 @@ impl LedgerView for Service {
     }
 
     async fn rules(&self) -> Result<AccountView, ViewError> {
-        self.read(|shared| {
+        self.read(Lane::Reads, |shared| {
             // Missing for a moment after a start, until the next height is certified.
             shared
                 .archive
@@ -172,11 +181,12 @@ impl LedgerView for Service {
     }
 
     async fn header(&self, height: Height) -> Result<Header, ViewError> {
-        self.read(move |shared| header(shared, height)).await
+        self.read(Lane::Reads, move |shared| header(shared, height))
+            .await
     }
 
     async fn past(&self, height: Height, newest: Height) -> Result<MerkleProof, ViewError> {
-        self.read(move |shared| {
+        self.read(Lane::Reads, move |shared| {
             let found = shared.archive.prove(height.0, newest.0)?;
             found.ok_or_else(|| missing(shared, height))
         })
@@ -184,16 +194,8 @@ impl LedgerView for Service {
     }
 
     async fn certificates(&self, from: Height, count: u32) -> Result<Vec<Certificate>, ViewError> {
-        self.read(move |shared| {
-            let last = from
-                .0
-                .saturating_add(u64::from(count))
-                .min(shared.archive.certified().0 + 1);
-            (from.0..last)
-                .map(|height| certificate(shared, Height(height)))
-                .collect()
-        })
-        .await
+        self.read(Lane::Reads, move |shared| certificates(shared, from, count))
+            .await
     }
 
     async fn account(
@@ -204,16 +206,19 @@ impl LedgerView for Service {
         if self.facts.execution != Execution::Ledger {
             return Err(ViewError::NoLedger);
         }
-        self.read(move |shared| state_value(shared, &StateKey::Account(id), height))
-            .await
+        self.read(Lane::Reads, move |shared| {
+            state_value(shared, &StateKey::Account(id), height)
+        })
+        .await
     }
 
     async fn outcome(&self, id: TransactionId) -> Result<TransactionStatus, ViewError> {
-        self.read(move |shared| outcome(shared, &id)).await
+        self.read(Lane::Reads, move |shared| outcome(shared, &id))
+            .await
     }
 
     async fn certified_state(&self) -> Result<CertifiedState, ViewError> {
-        self.read(|shared| {
+        self.read(Lane::Reads, |shared| {
             let height = shared.archive.certified();
             if height == Height(0) {
                 return Err(ViewError::NotReached {
@@ -341,7 +346,7 @@ fn kept_outcome(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus
 
 impl Operator for Service {
     async fn status(&self) -> Result<NodeStatus, ViewError> {
-        self.read(|shared| Ok(status(shared))).await
+        self.read(Lane::Own, |shared| Ok(status(shared))).await
     }
 
     async fn evidence(&self, from: u64, count: u32) -> Result<Vec<Evidence>, ViewError> {
@@ -462,7 +467,7 @@ impl PeerSource for Service {
         let found = match self.shared.blocks.recent_own(from, bytes_max) {
             Some(found) => found,
             None => {
-                self.read(move |shared| {
+                self.read(Lane::Peers, move |shared| {
                     Ok(shared.blocks.stored_own(&shared.tables, from, bytes_max)?)
                 })
                 .await?
@@ -479,8 +484,9 @@ impl PeerSource for Service {
 
     async fn finality(&self, from: Height, count: u32) -> Result<Vec<FinalityItem>, ViewError> {
         let items: Vec<FinalityItem> = if from <= self.shared.archive.certified() {
-            let certificates = self.certificates(from, count).await?.into_iter();
-            certificates
+            let found = self.read(Lane::Peers, move |shared| certificates(shared, from, count));
+            let found = found.await?.into_iter();
+            found
                 .map(|certificate| FinalityItem::Certificate(Box::new(certificate)))
                 .collect()
         } else {
@@ -501,7 +507,7 @@ impl PeerSource for Service {
         bytes_max: usize,
     ) -> Result<Vec<Bytes>, ViewError> {
         let found = self
-            .read(move |shared| {
+            .read(Lane::Peers, move |shared| {
                 let mut found = Vec::new();
                 let mut bytes = 0;
                 for reference in &blocks {
@@ -521,7 +527,7 @@ impl PeerSource for Service {
     }
 
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {
-        self.read(move |shared| {
+        self.read(Lane::Peers, move |shared| {
             let status = shared.consensus_status();
             let share = |round| {
                 let may_tell = status.may_tell_coin_share(round);
@@ -538,7 +544,7 @@ impl PeerSource for Service {
             .shares
             .lock()
             .expect("no thread panics while it holds the shares");
-        let consecutive = (from.0..).map_while(|height| shares.get(&Height(height)));
+        let consecutive = (from.0..=u64::MAX).map_while(|height| shares.get(&Height(height)));
         let count = usize::try_from(count).unwrap_or(usize::MAX);
         consecutive.take(count).copied().collect()
     }
@@ -573,7 +579,7 @@ impl SyncSource for Service {
         above: RandomRound,
         count: usize,
     ) -> Result<Vec<Signature>, ViewError> {
-        self.read(move |shared| match &shared.randomness {
+        self.read(Lane::Joiners, move |shared| match &shared.randomness {
             Some(randomness) => Ok(randomness.signatures(above, count)?),
             None => Ok(Vec::new()),
         })
@@ -585,16 +591,16 @@ impl SyncSource for Service {
         numbers: Range<u64>,
         count: usize,
     ) -> Result<Vec<Withdrawal>, ViewError> {
-        self.read(move |shared| Ok(withdrawals::some(&shared.tables, &numbers, count)?))
-            .await
+        self.read(Lane::Joiners, move |shared| {
+            Ok(withdrawals::some(&shared.tables, &numbers, count)?)
+        })
+        .await
     }
 
     async fn point(&self, height: Option<Height>) -> Result<Option<Point>, ViewError> {
-        self.read(move |shared| {
-            let (certified, now) = (shared.archive.certified(), shared.now());
-            let found = shared.points.find(height, certified, now);
-            let found =
-                found.and_then(|height| Some((height, shared.points.snapshot(height, now)?)));
+        self.read(Lane::Peers, move |shared| {
+            let found = shared.points.find(height, shared.archive.certified());
+            let found = found.and_then(|height| Some((height, shared.points.snapshot(height)?)));
             let point = found.map(|(height, state)| {
                 Ok(Point {
                     certificate: certificate(shared, height)?,
@@ -606,14 +612,18 @@ impl SyncSource for Service {
         .await
     }
 
+    fn keep_for(&self, member: ValidatorIndex, point: Height) {
+        let now = self.shared.now();
+        self.shared.points.keep_for(member, point, now);
+    }
+
     async fn commits(
         &self,
         point: Height,
         from: Height,
         bytes_max: usize,
     ) -> Result<Option<Vec<Arc<CommitRecord>>>, ViewError> {
-        let now = self.shared.now();
-        Ok(self.shared.points.commits(point, from, bytes_max, now))
+        Ok(self.shared.points.commits(point, from, bytes_max))
     }
 
     async fn chunk(
@@ -622,8 +632,8 @@ impl SyncSource for Service {
         start: Hash32,
         bytes_max: usize,
     ) -> Result<Option<StateChunk>, ViewError> {
-        self.read(move |shared| {
-            let snapshot = shared.points.snapshot(point, shared.now());
+        self.read(Lane::Joiners, move |shared| {
+            let snapshot = shared.points.snapshot(point);
             Ok(snapshot.map(|snapshot| snapshot.chunk(&start, bytes_max)))
         })
         .await
@@ -640,6 +650,9 @@ impl SyncSource for Service {
         }
         let from = to.0.saturating_sub(u64::from(count) - 1).max(lowest.0);
         let count = u32::try_from(to.0 - from + 1).unwrap_or(count);
-        self.certificates(Height(from), count).await
+        self.read(Lane::Joiners, move |shared| {
+            certificates(shared, Height(from), count)
+        })
+        .await
     }
 }

@@ -14,7 +14,7 @@ pub(crate) mod withdrawals;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Bound;
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 
 use quorate_consensus::Checkpoint;
 use quorate_ledger::{Execution, Snapshot};
@@ -76,6 +76,8 @@ pub(crate) fn put_replay_from(batch: &mut Batch, position: Position) {
 pub(crate) struct Archive {
     tables: Arc<Tables>,
     recent: RwLock<Recent>,
+    /// Whether the term's end has left a new gap: the one below is not filled further, or the tables would say that there is none.
+    has_new_gap: Mutex<bool>,
 }
 
 /// What a restart finds.
@@ -172,6 +174,7 @@ impl Archive {
         Self {
             tables,
             recent: RwLock::new(recent),
+            has_new_gap: Mutex::new(false),
         }
     }
 
@@ -411,6 +414,10 @@ impl Archive {
 
     /// The gap is closed.
     pub(crate) fn join_history(&self) -> Result<(), NodeError> {
+        let has_new_gap = self.has_new_gap();
+        if *has_new_gap {
+            return Ok(());
+        }
         let Some((lowest, _)) = stored_below(&self.tables)? else {
             return Ok(());
         };
@@ -427,6 +434,10 @@ impl Archive {
         let Some(first) = certificates.first() else {
             return Ok(());
         };
+        let has_new_gap = self.has_new_gap();
+        if *has_new_gap {
+            return Ok(());
+        }
         let lowest = first.header.height;
         let mut batch = Batch::new();
         for certificate in certificates {
@@ -442,11 +453,19 @@ impl Archive {
 
     /// Notes that certificates between the certified height and this one are missing, if any are: they are filled in later.
     pub(crate) fn put_gap_below(&self, batch: &mut Batch, height: Height) {
+        let mut has_new_gap = self.has_new_gap();
         let (lowest, certified) = (self.lowest(), self.certified());
         if certified.next() < height {
+            *has_new_gap = true;
             put_below(batch, lowest, certified);
             batch.put(PLACE, LOWEST, height.to_bytes());
         }
+    }
+
+    /// Whether history is filled in no more. That stays so as long as this is held.
+    pub(crate) fn has_new_gap(&self) -> MutexGuard<'_, bool> {
+        let gap = self.has_new_gap.lock();
+        gap.expect("no thread panics while it holds the gap")
     }
 
     fn set_lowest(&self, lowest: Height) {

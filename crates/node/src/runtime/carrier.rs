@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::api::read;
 use super::archive::Archive;
 use super::error::NodeError;
+use super::lanes::Lane;
 use super::shared::Shared;
 use super::threads;
 use crate::api::SubmitError;
@@ -200,7 +201,7 @@ impl Home for Own {
     }
 
     async fn certificate(&mut self, epoch: Epoch) -> Result<Certificate, Trouble> {
-        let found = read(&self.shared, move |shared| {
+        let found = read(&self.shared, Lane::Own, move |shared| {
             let newest = shared.archive.certified();
             Ok(last_of(&shared.archive, epoch, newest)?)
         });
@@ -211,7 +212,7 @@ impl Home for Own {
     /// The newest certificate, unless the next committee has made its key: then what shows that.
     async fn word(&mut self, known: Known) -> Result<Option<(Height, Operation)>, Trouble> {
         if known.awaits_key(self.shared.committee.epoch()) {
-            let next = read(&self.shared, |shared| Ok(succession(shared)?));
+            let next = read(&self.shared, Lane::Own, |shared| Ok(succession(shared)?));
             let next = next.await.map_err(|error| Trouble::Home(error.into()))?;
             if let Some(next) = next {
                 let height = next.certificate.header.height;
@@ -222,12 +223,17 @@ impl Home for Own {
         Ok(anchor(certificate, known))
     }
 
+    fn shards(&self) -> u32 {
+        let network = self.shared.genesis.network.as_ref();
+        network.map_or(0, |it| u32::try_from(it.shards.len()).unwrap_or(0))
+    }
+
     async fn used(&mut self, stopped: ShardId, epoch: Epoch) -> Result<Used, Trouble> {
         let heard = epochs::last_used(&self.shared.archive.latest_snapshot(), stopped);
         if heard.is_none_or(|heard| heard.epoch < epoch) {
             return Ok(Used::Unheard);
         }
-        let answer = read(&self.shared, move |shared| {
+        let answer = read(&self.shared, Lane::Own, move |shared| {
             Ok(answer(shared, stopped, epoch)?)
         });
         let answer = answer.await.map_err(|error| Trouble::Home(error.into()))?;

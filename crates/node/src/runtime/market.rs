@@ -13,6 +13,7 @@ use quorate_types::{
 };
 
 use super::api::{read, receipts, state_value};
+use super::lanes::Lane;
 use super::shared::Shared;
 use super::submit::RETRY_POOL;
 use crate::api::{Accepted, AccountView, MarketView, SubmitError, ViewError};
@@ -152,18 +153,21 @@ impl MarketView for MarketDoor {
             let desk = shared.market.as_ref().ok_or(ViewError::NoLedger)?;
             Ok(desk.admission().reasons(account))
         };
-        read(&self.shared, reasons).await
+        read(&self.shared, Lane::Reads, reasons).await
     }
 
     async fn entry(&self, key: EntryKey, height: Option<Height>) -> Result<AccountView, ViewError> {
         let key = StateKey::Market(key);
-        read(&self.shared, move |shared| {
+        read(&self.shared, Lane::Reads, move |shared| {
             state_value(shared, &key, height)
         })
         .await
     }
 
     async fn receipts(&self, height: Height) -> Result<Arc<Vec<Receipt>>, ViewError> {
-        read(&self.shared, move |shared| receipts(shared, height)).await
+        read(&self.shared, Lane::Reads, move |shared| {
+            receipts(shared, height)
+        })
+        .await
     }
 }

@@ -164,11 +164,10 @@ impl Shared {
     /// Looks for names of a next committee in a commit that was executed and did not end the term. If the operator has signed for
     /// one of them, the next own block says that this validator consents.
     pub(super) fn consider_next(&self, commit: &Commit) {
-        let blocks = commit.blocks.iter();
+        let blocks = commit.blocks.iter().enumerate();
         let mut names = blocks
-            .flat_map(|block| block.about_committee())
-            .map(|(_, bytes)| bytes)
-            .filter(|bytes| !Duty::is_meant(bytes))
+            .flat_map(|(at, block)| block.about_committee().map(move |(_, bytes)| (at, bytes)))
+            .filter(|(_, bytes)| !Duty::is_meant(bytes))
             .peekable();
         if names.peek().is_none() || self.successor().is_some() {
             return;
@@ -181,7 +180,9 @@ impl Shared {
         let asked = snapshot.rules_number() >= Consent::ASKED_FROM;
         let signed_for = if asked { self.signed_for() } else { Vec::new() };
         let mut naming = self.naming();
-        for bytes in names {
+        // A liar's block can have thousands: one of each block is verified, and one of all is told of.
+        let (mut verified, mut is_told) = (None, false);
+        for (block, bytes) in names {
             if naming.waiting == Some(TransactionId::of_bytes(bytes)) {
                 naming.waiting = None;
             }
@@ -192,8 +193,11 @@ impl Shared {
             };
             let hash = next.hash();
             if signed_for.contains(&hash) {
-                self.consent(next, hash, commit.height, &mut naming);
-            } else if naming.ignored.replace(hash) != Some(hash) {
+                if verified.replace(block) != Some(block) {
+                    self.consent(next, hash, commit.height, &mut naming);
+                }
+            } else if !is_told && naming.ignored.replace(hash) != Some(hash) {
+                is_told = true;
                 tracing::info!(
                     epoch = %next.epoch,
                     "a next committee is named that this validator's operator has not signed for: no consent"

@@ -160,7 +160,8 @@ impl Randomness {
                 Signature::from_bytes(&value).map_err(|_| NodeError::StoredRandomness)?;
             found.insert(RandomRound(u64::from_be_bytes(key)), signature);
         }
-        let consecutive = (first.0..).map_while(|round| found.get(&RandomRound(round)).copied());
+        let consecutive =
+            (first.0..=u64::MAX).map_while(|round| found.get(&RandomRound(round)).copied());
         Ok(consecutive.take(count).collect())
     }
 

@@ -36,6 +36,7 @@ use super::evidence::Found;
 use super::execution::ExecutionItem;
 use super::fetches::Fetch;
 use super::knowledge::Knowledge;
+use super::lanes::Lanes;
 use super::market::MarketDesk;
 use super::naming::Naming;
 use super::preparation::{Check, Preparation};
@@ -128,6 +129,7 @@ pub(crate) struct Shared {
     pub(crate) tables: Arc<Tables>,
     pub(crate) pool: Mutex<Pool>,
     pub(crate) backlog: Backlog,
+    pub(crate) lanes: Lanes,
     pub(crate) admission: Mutex<Admission>,
     /// On a chain that runs a market.
     pub(crate) market: Option<MarketDesk>,
@@ -279,6 +281,7 @@ impl Shared {
                 MarketDesk::new(parts.me, snapshot, market)
             }),
             backlog: Backlog::default(),
+            lanes: Lanes::default(),
             admission: Mutex::new(parts.admission),
             beacon: parts.beacon.map(BeaconDesk::new),
             randomness: parts.randomness,

@@ -11,6 +11,7 @@ use quorate_types::{
 
 use super::api::Service;
 use super::backlog::{Busy, Checked, weight};
+use super::lanes::Lane;
 use super::shared::Shared;
 use super::waiting;
 use crate::api::{Accepted, SubmitError, Submitter};
@@ -30,7 +31,7 @@ impl Submitter for Service {
         let mut results = Vec::new();
         if !transactions.is_empty() {
             let (count, shared) = (transactions.len(), Arc::clone(&self.shared));
-            let submitted = tasks::blocking(move || {
+            let submitted = self.shared.lanes.run(Lane::Submissions, move || {
                 let results = shared.submit(transactions);
                 drop(checked);
                 results
@@ -94,8 +95,7 @@ impl Shared {
                 .expect("no thread panics while it holds the pool");
             (weight(pool.len(), pool.bytes()), pool.has_room())
         };
-        let mut all = transactions.iter();
-        if room && all.all(|bytes| NextCommittee::is_meant(bytes)) {
+        if room && matches!(transactions, [only] if NextCommittee::is_meant(only)) {
             // Who sits next is for operators to say, however busy the chain is. One at a time is taken.
             return (Checked::unweighed(transactions.len()), None);
         }

@@ -71,7 +71,6 @@ messages! {
     crate::generated::quorate::peer::v1::GetCertificatesRequest,
     crate::generated::quorate::peer::v1::GetCertificatesResponse,
     crate::generated::quorate::peer::v1::GetCommitsRequest,
-    crate::generated::quorate::peer::v1::GetCommitsResponse,
     crate::generated::quorate::peer::v1::GetPieceRequest,
     crate::generated::quorate::peer::v1::GetPieceResponse,
     crate::generated::quorate::peer::v1::GetRandomnessRequest,

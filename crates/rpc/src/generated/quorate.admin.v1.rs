@@ -163,7 +163,7 @@ pub mod admin_service_client {
     pub struct AdminServiceClient(client::Client);
     impl AdminServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
@@ -579,7 +579,7 @@ pub mod ceremony_service_client {
     pub struct CeremonyServiceClient(client::Client);
     impl CeremonyServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]

@@ -200,7 +200,7 @@ pub mod beacon_service_client {
     pub struct BeaconServiceClient(client::Client);
     impl BeaconServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]

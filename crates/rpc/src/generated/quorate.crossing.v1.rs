@@ -157,7 +157,7 @@ pub mod cross_shard_service_client {
     pub struct CrossShardServiceClient(client::Client);
     impl CrossShardServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]

@@ -276,7 +276,7 @@ pub mod ledger_service_client {
     pub struct LedgerServiceClient(client::Client);
     impl LedgerServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]

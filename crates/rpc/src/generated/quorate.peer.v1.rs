@@ -96,7 +96,7 @@ pub mod ceremony_exchange_service_client {
     pub struct CeremonyExchangeServiceClient(client::Client);
     impl CeremonyExchangeServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
@@ -423,7 +423,7 @@ pub mod consensus_service_client {
     pub struct ConsensusServiceClient(client::Client);
     impl ConsensusServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]
@@ -739,7 +739,7 @@ pub mod sync_service_client {
     pub struct SyncServiceClient(client::Client);
     impl SyncServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]

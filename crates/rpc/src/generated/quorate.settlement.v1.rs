@@ -544,7 +544,7 @@ pub mod settlement_service_client {
     pub struct SettlementServiceClient(client::Client);
     impl SettlementServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]

@@ -146,7 +146,7 @@ pub mod submit_service_client {
     pub struct SubmitServiceClient(client::Client);
     impl SubmitServiceClient {
         pub fn new(channel: tonic::transport::Channel) -> Self {
-            Self(client::Client::new(channel))
+            Self(client::new(channel))
         }
         /// Takes answers of so many bytes, instead of 4 MiB.
         #[must_use]

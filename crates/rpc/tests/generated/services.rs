@@ -43,7 +43,7 @@ fn client(service: &Service) -> String {
             pub struct {name}Client(client::Client);
             impl {name}Client {{
                 pub fn new(channel: tonic::transport::Channel) -> Self {{
-                    Self(client::Client::new(channel))
+                    Self(client::new(channel))
                 }}
                 /// Takes answers of so many bytes, instead of 4 MiB.
                 #[must_use]

@@ -4,19 +4,27 @@ use std::sync::Arc;
 
 use quorate_ledger::Snapshot;
 use quorate_sync::{CommitRecord, Point};
-use quorate_types::{Certificate, Encode, Height};
+use quorate_types::{Certificate, Encode, Height, ValidatorIndex};
 
 use super::Process;
 use crate::hub::Hub;
 
 impl Process {
     /// The point at a height, or the newest.
-    pub(crate) fn sync_point(&mut self, height: Option<Height>, hub: &Hub) -> Option<Vec<u8>> {
+    pub(crate) fn sync_point(
+        &mut self,
+        by: ValidatorIndex,
+        height: Option<Height>,
+        hub: &Hub,
+    ) -> Option<Vec<u8>> {
         let certified = self.validator.finality().certified;
-        let height = self.offers.find(height, certified, hub.now)?;
+        if let Some(height) = height {
+            self.offers.keep_for(by, height, hub.now);
+        }
+        let height = self.offers.find(height, certified)?;
         let point = Point {
             certificate: Certificate::clone(self.certificates.get(&height)?),
-            history: self.offers.snapshot(height, hub.now)?.history().clone(),
+            history: self.offers.snapshot(height)?.history().clone(),
         };
         Some(point.to_bytes())
     }
@@ -29,16 +37,24 @@ impl Process {
     /// Commits below a point, from `from` downwards.
     pub(crate) fn sync_commits(
         &mut self,
+        by: ValidatorIndex,
         point: Height,
         from: Height,
         bytes_max: usize,
         hub: &Hub,
     ) -> Option<Vec<Arc<CommitRecord>>> {
-        self.offers.commits(point, from, bytes_max, hub.now)
+        self.offers.keep_for(by, point, hub.now);
+        self.offers.commits(point, from, bytes_max)
     }
 
     /// The state at a point.
-    pub(crate) fn sync_snapshot(&mut self, point: Height, hub: &Hub) -> Option<Snapshot> {
-        self.offers.snapshot(point, hub.now)
+    pub(crate) fn sync_snapshot(
+        &mut self,
+        by: ValidatorIndex,
+        point: Height,
+        hub: &Hub,
+    ) -> Option<Snapshot> {
+        self.offers.keep_for(by, point, hub.now);
+        self.offers.snapshot(point)
     }
 }

@@ -31,7 +31,7 @@ impl World {
         let Node::Up(other) = &mut self.nodes[peer.position()] else {
             return;
         };
-        let point = other.sync_point(None, &self.hub);
+        let point = other.sync_point(at, None, &self.hub);
         let point = point.and_then(|bytes| Point::from_bytes(&bytes).ok());
         let place = point.and_then(|point| trust.point(&point).ok());
         let ahead = |process: &Process, place: &Place| {

@@ -287,3 +287,22 @@ fn unverified_chunks_are_noticed() {
     });
     assert!(caught.is_some());
 }
+
+#[test]
+fn a_peer_that_hands_out_crumbs_keeps_no_part_to_itself() {
+    let state = snapshot(3_000, 10);
+    let (slow, honest) = (ValidatorIndex(0), ValidatorIndex(1));
+    let mut download = Download::new(state.root(), [slow, honest], []);
+    let (mut waiting, mut crumbs) = (Vec::new(), 0);
+    while !download.is_complete() {
+        waiting.extend(download.requests());
+        // The slow one answers only when nobody else is asked.
+        waiting.sort_by_key(|request: &Request| request.peer);
+        let request = waiting.pop().unwrap();
+        let bytes_max = if request.peer == slow { 1 } else { 8_000 };
+        crumbs += usize::from(request.peer == slow);
+        let chunk = state.chunk(&request.start, bytes_max).to_bytes();
+        download.answer(request, Some(&chunk)).unwrap();
+    }
+    assert!(crumbs < 10, "{crumbs} answers were waited for");
+}

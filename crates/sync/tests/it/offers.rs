@@ -59,14 +59,19 @@ impl Chain {
         }
     }
 
-    fn newest(&mut self, certified: u64) -> Option<u64> {
-        let found = self.offers.find(None, Height(certified), self.now)?;
+    fn newest(&self, certified: u64) -> Option<u64> {
+        let found = self.offers.find(None, Height(certified))?;
         Some(found.0)
     }
 
-    fn has(&mut self, height: u64) -> bool {
+    fn ask(&mut self, member: u16, point: u64) {
+        let member = ValidatorIndex(member);
+        self.offers.keep_for(member, Height(point), self.now);
+    }
+
+    fn has(&self, height: u64) -> bool {
         let certified = self.ledger.head().height;
-        let found = self.offers.find(Some(Height(height)), certified, self.now);
+        let found = self.offers.find(Some(Height(height)), certified);
         found.is_some()
     }
 }
@@ -81,7 +86,7 @@ fn a_point_is_offered_every_so_many_heights_once_it_is_certified() {
     assert_eq!(chain.newest(19), Some(10), "20 has no certificate yet");
     assert_eq!(chain.newest(9), None);
     assert!(chain.has(10) && chain.has(20) && !chain.has(15));
-    let early = chain.offers.find(Some(Height(20)), Height(19), chain.now);
+    let early = chain.offers.find(Some(Height(20)), Height(19));
     assert_eq!(early, None, "nor is it to be had by its height");
 }
 
@@ -89,12 +94,12 @@ fn a_point_is_offered_every_so_many_heights_once_it_is_certified() {
 fn four_points_are_kept_and_older_ones_while_they_are_used() {
     let mut chain = Chain::new();
     chain.grow(20);
-    assert!(chain.offers.snapshot(Height(20), chain.now).is_some());
+    chain.ask(1, 20);
     chain.grow(60);
     let kept: Vec<u64> = (1..=6).map(|point| 10 * point).collect();
     let kept: Vec<u64> = kept
         .into_iter()
-        .filter(|height| chain.offers.snapshot(Height(*height), chain.now).is_some())
+        .filter(|height| chain.offers.snapshot(Height(*height)).is_some())
         .collect();
     assert_eq!(kept, [20, 30, 40, 50, 60], "10 went, 20 is used");
     chain.now = chain.now.plus_micros(LATER);
@@ -106,22 +111,45 @@ fn four_points_are_kept_and_older_ones_while_they_are_used() {
 #[test]
 fn however_many_are_used_there_is_a_bound() {
     let mut chain = Chain::new();
-    for point in 1..=12 {
-        chain.grow(10 * point);
-        assert!(chain.has(10 * point));
+    for member in 1..=16 {
+        chain.grow(10 * u64::from(member));
+        chain.ask(member, 10 * u64::from(member));
     }
-    let kept = (1..=12).filter(|point| chain.has(10 * point)).count();
-    assert_eq!(kept, 8, "four newest, four used");
+    let kept = (1..=16).filter(|point| chain.has(10 * point)).count();
+    assert_eq!(kept, 12, "four newest, eight used");
     assert!(!chain.has(40) && chain.has(50));
 }
 
 #[test]
-fn commits_go_back_as_far_as_the_oldest_point_needs_and_no_farther() {
+fn a_member_that_asks_for_every_point_pushes_out_no_others() {
+    let mut chain = Chain::new();
+    chain.grow(10);
+    chain.ask(1, 10);
+    for point in 2..=20 {
+        chain.grow(10 * point);
+        chain.ask(2, 10 * point);
+    }
+    assert!(chain.has(10) && !chain.has(160));
+}
+
+#[test]
+fn an_old_point_that_is_used_keeps_its_own_commits_and_not_all_since() {
+    let mut chain = Chain::new();
+    chain.grow(10);
+    chain.ask(1, 10);
+    chain.grow(1_000);
+    let commits = chain.offers.commits(Height(1_000), Height(970), usize::MAX);
+    let commits = commits.unwrap().into_iter();
+    let heights: Vec<u64> = commits.map(|commit| commit.header.height.0).collect();
+    assert_eq!(heights, [970, 969, 968, 967, 966, 965, 10, 9, 8, 7, 6, 5]);
+    assert!(chain.has(10) && chain.has(970));
+}
+
+#[test]
+fn commits_go_back_as_far_as_the_points_need_and_no_farther() {
     let mut chain = Chain::new();
     chain.grow(60);
-    let commits = chain
-        .offers
-        .commits(Height(30), Height(30), usize::MAX, chain.now);
+    let commits = chain.offers.commits(Height(30), Height(30), usize::MAX);
     let heights: Vec<u64> = commits
         .unwrap()
         .iter()
@@ -129,16 +157,14 @@ fn commits_go_back_as_far_as_the_oldest_point_needs_and_no_farther() {
         .collect();
     // Leaders at 30, 29, .. 26 are within G; 25 shows that no more are needed.
     assert_eq!(heights, [30, 29, 28, 27, 26, 25]);
-    let mut ask = |point, from, bytes| {
-        let commits = chain
-            .offers
-            .commits(Height(point), Height(from), bytes, chain.now);
+    let ask = |point, from, bytes| {
+        let commits = chain.offers.commits(Height(point), Height(from), bytes);
         commits.map(|commits| commits.len())
     };
     assert_eq!(ask(30, 29, 0), Some(1), "one at least");
     assert_eq!(
         ask(40, 99, usize::MAX),
-        Some(16),
+        Some(12),
         "from the point downwards"
     );
     assert_eq!(ask(35, 35, usize::MAX), None, "no point");

@@ -5,7 +5,8 @@ use chacha20::rand_core::SeedableRng;
 use quorate_crypto::ShareSecret;
 use quorate_crypto::dealer::deal;
 use quorate_sync::{
-    CommitRecord, History, HistoryError, Keys, Place, Point, PointError, Tail, TailError, Trust,
+    Choice, CommitRecord, History, HistoryError, Keys, Place, Point, PointError, Tail, TailError,
+    Trust,
 };
 use quorate_types::{
     BlockId, BlockRef, Certificate, ChainId, Committee, CommitteeHash, Decode, Encode, Epoch,
@@ -300,4 +301,30 @@ fn a_history_leads_down_to_genesis_and_every_signature_counts() {
     assert_eq!(history.wanted(), Some(Height(29)));
     history.take(&keys, &range(1, 29)).unwrap();
     assert_eq!(history.wanted(), None);
+}
+
+/// What four members' answers come to: the heights that they offer.
+fn choice(chain: &Chain, heights: &[u64]) -> Choice {
+    let mut choice = Choice::new(1);
+    for (peer, height) in (0..N).zip(heights) {
+        let point = chain.point(*height);
+        let place = chain.trust().point(&point).unwrap();
+        choice.note(ValidatorIndex(peer), point, place);
+    }
+    choice
+}
+
+#[test]
+fn a_point_that_an_honest_member_offers_goes_before_a_higher_one_and_one_that_was_begun() {
+    let chain = Chain::new(30);
+    let best = |begun: &[u64], newest: &[u64]| {
+        let best = choice(&chain, begun).best_or(choice(&chain, newest));
+        best.map(|offer| offer.place.header.height.0)
+    };
+    assert_eq!(best(&[], &[30, 20, 20]), Some(20));
+    assert_eq!(best(&[], &[30, 20, 10]), Some(30));
+    assert_eq!(best(&[10], &[30, 20, 20]), Some(20));
+    assert_eq!(best(&[10], &[30, 20]), Some(10));
+    assert_eq!(best(&[10, 10], &[20, 20]), Some(10));
+    assert_eq!(best(&[], &[]), None);
 }

@@ -40,7 +40,7 @@ enum Refusal {
 pub(crate) async fn run(backfill: Backfill, stop: CancellationToken) {
     let fill = async {
         let count = backfill.fill().await?;
-        if count > 0 {
+        if count > 0 && !*backfill.shared.archive.has_new_gap() {
             tracing::info!(count, "certificates of the whole history are here");
         }
         withdrawals::fill(&backfill.shared, &backfill.peers).await
@@ -65,6 +65,10 @@ impl Backfill {
         let mut able: Vec<bool> = vec![true; self.peers.len()];
         let (mut turn, mut silent, mut count) = (0, 0, 0);
         while let Some(wanted) = history.wanted() {
+            if *archive.has_new_gap() {
+                // The node is about to start again, and goes on from there.
+                return Ok(0);
+            }
             if self.skip_stored(&mut history).await? {
                 continue;
             }

@@ -4,6 +4,7 @@
 //! a peer still offers the point. Nothing else in the store changes before the last step, which replaces state, checkpoint
 //! and place in the log in one transaction.
 
+use std::collections::VecDeque;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -14,11 +15,10 @@ use quorate_rpc::peer::v1::{GetCommitsRequest, GetStateChunkRequest, GetSyncPoin
 use quorate_store::disk::AnyDisk;
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::{Position, Wal};
-use quorate_sync::{CommitRecord, Download, Place, Point, Request, Tail, Term, Trust};
+use quorate_sync::{Choice, CommitRecord, Download, Offer, Point, Request, Tail, Term, Trust};
 use quorate_types::limits::COMMIT_BLOCKS_MAX;
 use quorate_types::{
-    Certificate, Decode, Epoch, Execution, Genesis, Height, Round, SortedSet, StateKey,
-    ValidatorIndex,
+    Certificate, Decode, Epoch, Execution, Genesis, Height, Round, SortedSet, ValidatorIndex,
 };
 use quorate_validator::Carried;
 use tokio::task::JoinSet;
@@ -34,10 +34,13 @@ use super::parts::Parts;
 use super::shown::Shown;
 use crate::metrics::{Metrics, gauge};
 use crate::net::PEER_MESSAGE_BYTES_MAX;
+use crate::tasks;
 
 /// How long an answer may take before another peer is asked.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long to wait for further points once one is there.
+/// How long to wait for f + 1 peers to offer the same point, once one offers any.
+const SURE_POINT: Duration = Duration::from_secs(3);
+/// How long to wait for further points then.
 const MORE_POINTS: Duration = Duration::from_millis(300);
 /// Pause before all peers are asked again.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -45,6 +48,8 @@ const PAUSE: Duration = Duration::from_secs(1);
 const FAILURES_MAX: u32 = 3;
 /// Most bytes of an answer with commits: the longest one, whose references take 42 bytes each, with room to spare.
 const COMMITS_BYTES_MAX: usize = 42 * COMMIT_BLOCKS_MAX as usize + 4 * 1024 * 1024;
+/// How often peers are asked to keep the point: they do for two minutes.
+const KEEP: Duration = Duration::from_secs(30);
 /// How often progress is told.
 const TELL: Duration = Duration::from_secs(2);
 
@@ -67,6 +72,8 @@ pub(crate) struct Join<'a> {
     pub(crate) trust: &'a Trust,
     pub(crate) tables: &'a Tables,
     pub(crate) peers: Vec<(ValidatorIndex, Client)>,
+    /// Most liars among them.
+    pub(crate) faults: usize,
     /// The height that this node has reached: only a higher point is of use.
     pub(crate) above: Height,
     /// Whether it may have made blocks that the log lacks. Once it has joined, only the log can tell a later start.
@@ -82,13 +89,6 @@ pub(crate) struct Join<'a> {
     pub(crate) epoch: Epoch,
     pub(crate) metrics: &'a Metrics,
     pub(crate) shown: &'a Shown,
-}
-
-/// A point and who offers it.
-struct Offer {
-    point: Point,
-    place: Place,
-    peers: Vec<ValidatorIndex>,
 }
 
 impl Join<'_> {
@@ -145,6 +145,8 @@ impl Join<'_> {
             if !self.chunks(&offer).await? {
                 tracing::warn!(%height, "state sync: nobody has the rest of this state: looking for another point");
                 idle.extend(offer.peers.iter().copied());
+                self.look_for_term().await?;
+                tokio::time::sleep(PAUSE).await;
                 continue;
             }
             let entries = self.finish(&offer, &tail, wal, logged)?;
@@ -187,30 +189,31 @@ impl Join<'_> {
         client.clone()
     }
 
-    /// The point that an earlier start was at, if somebody still offers it; else the highest. And whether a point was passed over
+    /// The best point, first of all that which an earlier start was at. And whether a point was passed over
     /// because it lies too low for a validator whose last block is of the round `own`.
     async fn find_point(
         &self,
         own: Round,
         idle: &SortedSet<ValidatorIndex>,
     ) -> (Option<Offer>, bool) {
+        let mut begun = Choice::new(self.faults);
+        let mut newest = begun.clone();
         if let Ok(Some(stored)) = Parts(self.tables).point() {
             let height = stored.certificate.header.height;
-            let found = self.offers(Some(height), own, idle).await;
-            if found.0.is_some() {
-                return found;
-            }
+            self.offers(Some(height), own, idle, &mut begun).await;
         }
-        self.offers(None, own, idle).await
+        let too_low = !begun.is_sure() && self.offers(None, own, idle, &mut newest).await;
+        (begun.best_or(newest), too_low)
     }
 
-    /// Asks all peers; a moment after the first good answer, the highest is taken.
+    /// Asks all peers, and waits for them a while after the first good answer. Says whether a point lies too low.
     async fn offers(
         &self,
         height: Option<Height>,
         own: Round,
         idle: &SortedSet<ValidatorIndex>,
-    ) -> (Option<Offer>, bool) {
+        choice: &mut Choice,
+    ) -> bool {
         let mut asking = JoinSet::new();
         let peers = self.peers.iter();
         for (index, client) in peers.filter(|(index, _)| !idle.contains(index)) {
@@ -223,7 +226,7 @@ impl Join<'_> {
                 (index, answer.await)
             });
         }
-        let (mut best, mut too_low): (Option<Offer>, bool) = (None, false);
+        let mut too_low = false;
         let mut last_call: Option<tokio::time::Instant> = None;
         loop {
             let next = async {
@@ -236,7 +239,7 @@ impl Join<'_> {
                 }
             };
             let Some(answered) = next.await else {
-                return (best, too_low);
+                return too_low;
             };
             let Ok((index, Ok(Ok(answer)))) = answered else {
                 continue;
@@ -265,50 +268,56 @@ impl Join<'_> {
                 too_low = true;
                 continue;
             }
-            last_call.get_or_insert_with(|| tokio::time::Instant::now() + MORE_POINTS);
-            match &mut best {
-                Some(offer) if offer.place.header.height == place.header.height => {
-                    offer.peers.push(index);
-                }
-                Some(offer) if offer.place.header.height > place.header.height => {}
-                _ => {
-                    best = Some(Offer {
-                        point,
-                        place,
-                        peers: vec![index],
-                    });
-                }
-            }
+            choice.note(index, point, place);
+            let wait = if choice.is_sure() {
+                MORE_POINTS
+            } else {
+                SURE_POINT
+            };
+            let until = tokio::time::Instant::now() + wait;
+            last_call = Some(last_call.map_or(until, |at| at.min(until)));
         }
     }
 
-    /// Fetches the commits of the tail, from one peer after the other.
+    /// Has all who offer a point keep it for a while, those that are not asked for anything meanwhile too.
+    fn keep(&self, offer: &Offer) {
+        for peer in &offer.peers {
+            let mut client = self.client(*peer);
+            let height = Some(offer.place.header.height.0);
+            tasks::spawn(async move {
+                let answer = client.get_sync_point(GetSyncPointRequest { height });
+                // Who does not keep it is found out when it is asked for the state.
+                let _ = tokio::time::timeout(ANSWER_TIMEOUT, answer).await;
+            });
+        }
+    }
+
+    /// Fetches the commits of the tail. Peers take turns, so that a slow one has one answer's time and not that of all.
     async fn tail(&self, offer: &Offer) -> Option<Tail> {
         let mut tail = Tail::new(offer.place.clone());
-        for peer in &offer.peers {
-            let mut client = for_commits(self.client(*peer));
-            while let Some(wanted) = tail.wanted() {
-                let request = GetCommitsRequest {
-                    point: Some(offer.place.header.height.0),
-                    from_height: Some(wanted.0),
-                };
-                let answer =
-                    tokio::time::timeout(ANSWER_TIMEOUT, client.get_commits(request)).await;
-                let Ok(Ok(answer)) = answer else {
-                    break;
-                };
-                let commits = answer.into_inner().commits.into_iter();
-                let commits: Vec<_> = commits.map(|commit| self.came(commit)).collect();
-                if let Err(error) = take_commits(&mut tail, &commits) {
-                    tracing::warn!(%peer, error, "state sync: a peer's commits are refused");
-                    break;
+        let mut peers = VecDeque::from(offer.peers.clone());
+        while let Some(wanted) = tail.wanted() {
+            let peer = peers.pop_front()?;
+            self.keep(offer);
+            let mut client = for_commits(self.client(peer));
+            let request = GetCommitsRequest {
+                point: Some(offer.place.header.height.0),
+                from_height: Some(wanted.0),
+            };
+            let answer = tokio::time::timeout(ANSWER_TIMEOUT, client.get_commits(request)).await;
+            let Ok(Ok(answer)) = answer else {
+                continue;
+            };
+            let commits = answer.into_inner().commits.into_iter();
+            let commits: Vec<_> = commits.map(|commit| self.came(commit)).collect();
+            match take_commits(&mut tail, &commits) {
+                Ok(()) => peers.push_back(peer),
+                Err(error) => {
+                    tracing::warn!(%peer, error, "state sync: a peer's commits are refused")
                 }
             }
-            if tail.wanted().is_none() {
-                return Some(tail);
-            }
         }
-        None
+        Some(tail)
     }
 
     /// Fetches what is missing of the state. `false` if no peer has it.
@@ -318,7 +327,8 @@ impl Join<'_> {
         let mut download = Download::new(root, offer.peers.iter().copied(), present);
         let mut asking = JoinSet::new();
         let mut bytes = 0;
-        let mut told = Instant::now();
+        let (mut told, mut kept) = (Instant::now(), Instant::now());
+        self.keep(offer);
         while !download.is_complete() {
             let (percent, height) = (download.progress() / 10_000, offer.place.header.height);
             self.shown
@@ -342,6 +352,10 @@ impl Join<'_> {
                 Err(blame) => {
                     tracing::warn!(peer = %request.peer, %blame, "state sync: a peer's chunk is refused");
                 }
+            }
+            if kept.elapsed() >= KEEP {
+                kept = Instant::now();
+                self.keep(offer);
             }
             if told.elapsed() >= TELL {
                 told = Instant::now();
@@ -382,9 +396,7 @@ impl Join<'_> {
         wal: &mut Wal<AnyDisk>,
         logged: Own,
     ) -> Result<usize, NodeError> {
-        let chunks = Parts(self.tables).chunks()?.into_iter();
-        let entries: Vec<(StateKey, Vec<u8>)> =
-            chunks.flat_map(|(_, chunk)| chunk.entries).collect();
+        let entries = Parts(self.tables).entries()?;
         let (header, history) = (offer.place.header.clone(), &offer.place.history);
         // Everything was verified as it came; this reads it back as a restart will.
         let stored = entries.iter().cloned();

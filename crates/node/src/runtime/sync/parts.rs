@@ -5,7 +5,7 @@ use std::ops::Bound;
 use quorate_ledger::{KeyRange, StateChunk};
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_sync::Point;
-use quorate_types::{Decode, Encode, Hash32, Reader};
+use quorate_types::{Decode, Encode, Hash32, Reader, StateKey};
 
 use super::super::error::NodeError;
 
@@ -46,6 +46,15 @@ impl Parts<'_> {
         Ok(self.0.commit(&batch)?)
     }
 
+    /// The entries of all chunks, each once: peers choose how large a chunk is, so one may lie within another.
+    pub(crate) fn entries(&self) -> Result<Vec<(StateKey, Vec<u8>)>, NodeError> {
+        let chunks = self.chunks()?.into_iter();
+        let mut entries: Vec<_> = chunks.flat_map(|(_, chunk)| chunk.entries).collect();
+        entries.sort_unstable_by_key(|(key, _)| *key);
+        entries.dedup_by_key(|(key, _)| *key);
+        Ok(entries)
+    }
+
     /// All chunks that are stored.
     pub(crate) fn chunks(&self) -> Result<Vec<(KeyRange, StateChunk)>, NodeError> {
         let all = (Bound::Unbounded, Bound::Unbounded);
@@ -67,5 +76,33 @@ impl Parts<'_> {
     /// Throws all of it away.
     pub(crate) fn forget(batch: &mut Batch) {
         batch.delete_below(SYNC, [0xff; 65]);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_store::disk::MemoryDisk;
+    use quorate_store::tables::TablesOptions;
+    use quorate_types::AccountId;
+
+    use super::*;
+
+    #[test]
+    fn an_entry_that_came_in_a_small_chunk_and_in_a_large_one_is_there_once() {
+        let options = TablesOptions::new([1; 32]);
+        let tables = Tables::open_on(&MemoryDisk::new(), "tables", &options).unwrap();
+        let all = [1, 2, 3].map(|it| (StateKey::Account(AccountId([it; 32])), vec![it]));
+        let small = KeyRange {
+            first: Hash32([4; 32]),
+            last: Hash32([5; 32]),
+        };
+        for (range, entries) in [(small, &all[1..2]), (KeyRange::ALL, &all[..])] {
+            let chunk = StateChunk {
+                entries: entries.to_vec(),
+                siblings: Vec::new(),
+            };
+            Parts(&tables).keep(&range, &chunk).unwrap();
+        }
+        assert_eq!(Parts(&tables).entries().unwrap(), all);
     }
 }

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use quorate_ledger::{Execution, Snapshot};
 use quorate_sync::{CommitRecord, Offers};
-use quorate_types::{Commit, Header, Height, TermStart, Timestamp};
+use quorate_types::{Commit, Header, Height, TermStart, Timestamp, ValidatorIndex};
 
 /// Heights between two points: a joining validator catches up at most so many, plus what passes while it fetches the state.
 const POINT_HEIGHTS: u64 = 128;
@@ -44,13 +44,12 @@ impl Points {
         self.lock().certified(height, now);
     }
 
-    pub(crate) fn find(
-        &self,
-        height: Option<Height>,
-        certified: Height,
-        now: Timestamp,
-    ) -> Option<Height> {
-        self.lock().find(height, certified, now)
+    pub(crate) fn find(&self, height: Option<Height>, certified: Height) -> Option<Height> {
+        self.lock().find(height, certified)
+    }
+
+    pub(crate) fn keep_for(&self, member: ValidatorIndex, point: Height, now: Timestamp) {
+        self.lock().keep_for(member, point, now);
     }
 
     pub(crate) fn commits(
@@ -58,13 +57,12 @@ impl Points {
         point: Height,
         from: Height,
         bytes_max: usize,
-        now: Timestamp,
     ) -> Option<Vec<Arc<CommitRecord>>> {
-        self.lock().commits(point, from, bytes_max, now)
+        self.lock().commits(point, from, bytes_max)
     }
 
-    pub(crate) fn snapshot(&self, point: Height, now: Timestamp) -> Option<Snapshot> {
-        self.lock().snapshot(point, now)
+    pub(crate) fn snapshot(&self, point: Height) -> Option<Snapshot> {
+        self.lock().snapshot(point)
     }
 
     fn lock(&self) -> MutexGuard<'_, Offers> {

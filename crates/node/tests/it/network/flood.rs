@@ -5,6 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_node::api::ApiOptions;
 use quorate_node::net::{CALLS_PER_PEER_MAX, Traffic};
+use quorate_rpc::ledger::v1::ListCertificatesRequest;
+use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::peer::v1::{FetchBlocksRequest, FetchBlocksResponse, SubscribeRequest};
 use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 use quorate_rpc::submit::v1::{BatchSubmitTransactionsRequest, SubmitTransactionRequest, WaitFor};
@@ -13,7 +15,10 @@ use quorate_rpc::{ErrorReason, reason_of, retry_after_of};
 use quorate_types::{Round, TransactionId};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
+use tonic::transport::server::TcpIncoming;
+use tonic::transport::{Endpoint, Server};
 use tonic::{Code, Status};
+use tower::{Service, ServiceExt};
 
 use super::chain::{Chain, HEIGHTS, connect, serve};
 use super::peer_fake::{Client, dial, hello, listen, listen_with, tls, usual};
@@ -167,5 +172,70 @@ async fn requests_of_all_clients_together_are_bounded_in_bytes() {
             // The server has not heard of the end of all calls yet.
             Err(status) => expect(&status, ErrorReason::TooMuchTraffic),
         }
+    }
+}
+
+#[tokio::test]
+async fn a_client_that_reads_no_answers_is_hung_up_on_and_one_that_reads_is_not() {
+    let options = ApiOptions {
+        unread_bytes_max: MIB,
+        ..ApiOptions::default()
+    };
+    let public = serve(&Chain::new(300), options).await;
+    let mut reading = LedgerServiceClient::new(connect(public.address).await);
+    let page = ListCertificatesRequest {
+        page_size: 300,
+        ..ListCertificatesRequest::default()
+    };
+    let endpoint = Endpoint::from_shared(format!("http://{}", public.address)).unwrap();
+    let endpoint = endpoint.initial_stream_window_size(1);
+    let mut stalling = endpoint.connect().await.unwrap();
+    let mut unread = Vec::new();
+    // Each answer has over a hundred kilobytes.
+    for _ in 0..20 {
+        let answer = reading.list_certificates(page.clone()).await.unwrap();
+        assert_eq!(answer.into_inner().certificates.len(), 300);
+        let message = prost::Message::encode_to_vec(&page);
+        let length = u32::try_from(message.len()).unwrap().to_be_bytes();
+        let body = axum::body::Body::from([&[0], &length[..], &message].concat());
+        let request =
+            axum::http::Request::post("/quorate.ledger.v1.LedgerService/ListCertificates");
+        let request = request.body(tonic::body::Body::new(body)).unwrap();
+        unread.extend(stalling.ready().await.unwrap().call(request).await);
+    }
+    let first = http_body_util::BodyExt::collect(unread.remove(0).into_body()).await;
+    assert!(first.is_err(), "it was kept all the time");
+}
+
+#[tokio::test]
+async fn details_of_a_status_that_are_no_base64_end_the_call_and_not_the_caller() {
+    use axum::http::{HeaderMap, Response};
+    use http_body_util::{BodyExt, Empty};
+
+    let status = [("grpc-status", "5"), ("grpc-status-details-bin", "!")];
+    let status = status.map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap()));
+    let status = HeaderMap::from_iter(status);
+    for is_in_trailers in [false, true] {
+        let status = status.clone();
+        let answer = move || async move {
+            if is_in_trailers {
+                let body = Empty::<Bytes>::new().with_trailers(async { Some(Ok(status)) });
+                return Response::new(axum::body::Body::new(body));
+            }
+            let mut answer = Response::new(axum::body::Body::empty());
+            *answer.headers_mut() = status;
+            answer
+        };
+        let routes = tonic::service::Routes::from(axum::Router::new().fallback(answer));
+        let incoming = TcpIncoming::bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let address = incoming.local_addr().unwrap();
+        tokio::spawn(
+            Server::builder()
+                .add_routes(routes)
+                .serve_with_incoming(incoming),
+        );
+        let mut client = LedgerServiceClient::new(connect(address).await);
+        let answer = client.list_certificates(ListCertificatesRequest::default());
+        assert_eq!(answer.await.unwrap_err().code(), Code::NotFound);
     }
 }

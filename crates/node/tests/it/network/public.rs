@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_node::api::{ApiOptions, BATCH_TRANSACTIONS_MAX};
+use quorate_node::api::ApiOptions;
 use quorate_rpc::admin::v1::GetStatusRequest;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
@@ -16,7 +16,7 @@ use quorate_rpc::submit::v1::{
     BatchSubmitTransactionsRequest, GetOutcomeRequest, SubmitTransactionRequest, WaitFor,
     get_outcome_response, submit_result,
 };
-use quorate_rpc::{ErrorReason, metadata_of, reason_of, retry_after_of};
+use quorate_rpc::{BATCH_TRANSACTIONS_MAX, ErrorReason, metadata_of, reason_of, retry_after_of};
 use quorate_types::{Account, Certificate, Encode, Header, MerkleProof, Peaks, TransactionId};
 use tokio_stream::StreamExt;
 use tonic::{Code, Request, Response, Status};

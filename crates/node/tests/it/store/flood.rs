@@ -7,8 +7,10 @@ use bytes::Bytes;
 use quorate_node::api::{
     ConsensusApi, FinalityItem, PeerSource, Standing, SyncApi, SyncSource, ViewError,
 };
-use quorate_node::net::{PeerTls, serve_peers};
+use quorate_node::net::{PeerTls, peer_channel, peer_client, serve_peers};
 use quorate_rpc::ErrorReason;
+use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
+use quorate_rpc::peer::v1::{GetRandomnessRequest, SubscribeRequest};
 use quorate_rpc::reason_of;
 use quorate_sync::{CommitRecord, Point};
 use quorate_types::limits::{BLOCK_BYTES_MAX, PAYLOAD_BYTES_MAX, TRANSACTION_BYTES_MAX};
@@ -20,7 +22,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tonic::Code;
 
-use super::committee::{Committee, Seat, until};
+use super::committee::{Committee, Seat, stop_all, until};
 
 /// The member that floods.
 const LIAR: ValidatorIndex = ValidatorIndex(3);
@@ -225,4 +227,38 @@ async fn clients_that_flood_a_full_pool_are_refused_and_counted() {
     assert_eq!(seat.status().await.pool_transactions(), ROOM);
     assert_eq!(seat.metric("quorate_submissions_refused").await, 200.0);
     seat.node.shutdown().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_that_asks_for_the_last_height_that_there_can_be_stops_nobody() {
+    let committee = Committee::new(74);
+    let mut seats = Vec::new();
+    for index in 0..3 {
+        seats.push(committee.start(index).await);
+    }
+    let members = committee.genesis.committee().unwrap();
+    let tls = PeerTls::new(&members, LIAR, &committee.secrets(LIAR.0).identity).unwrap();
+    let address = committee.config(0).listen.peer.to_string();
+    let channel = peer_channel(&tls, ValidatorIndex(0), &address).unwrap();
+    let request = SubscribeRequest {
+        from_round: Some(1),
+        from_height: Some(u64::MAX),
+        ..SubscribeRequest::default()
+    };
+    let stream = peer_client(channel.clone()).subscribe(request).await;
+    let first = stream.unwrap().into_inner().message().await;
+    assert!(first.unwrap().is_some(), "its blocks come all the same");
+    let request = GetRandomnessRequest {
+        above_round: u64::MAX - 1,
+    };
+    let answer = SyncServiceClient::new(channel)
+        .get_randomness(request)
+        .await;
+    assert!(answer.unwrap().into_inner().signatures.is_empty());
+    let height = seats[0].certified().await;
+    until("heights are certified", || async {
+        seats[0].certified().await > height + 2
+    })
+    .await;
+    stop_all(seats).await;
 }
