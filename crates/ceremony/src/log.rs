@@ -21,6 +21,8 @@ const LOG_DIRECTORY: &str = "log";
 const IDENTITY_FILE: &str = "store-id";
 /// There once the log was made; a log that is missing while this is there was lost.
 const CREATED_FILE: &str = "log-created";
+/// There once the log was found missing, before another is begun: a crash must not make that look like the first.
+const LOST_FILE: &str = "log-lost";
 /// Locked while a process has the directory.
 const LOCK_FILE: &str = "lock";
 
@@ -91,7 +93,11 @@ impl Log {
             lost: no_log && created.exists(),
             ..Recovered::default()
         };
-        recovered.silent = recovered.lost;
+        let lost = directory.join(LOST_FILE);
+        if recovered.lost {
+            write_file(&lost, b"", Audience::Owner, Existing::Replace)?;
+        }
+        recovered.silent = lost.exists();
         let mut bad = None;
         let opened = Wal::open(disk, WalOptions::new(id), |record| {
             if let Err(error) = recovered.take(record) {
@@ -203,5 +209,27 @@ fn store_identity(directory: &Path, no_log: bool) -> Result<[u8; 32], CeremonyEr
             Ok(random)
         }
         Err(_) => Err(CeremonyError::StoreIdentity { path }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loss_is_not_forgotten_though_nothing_gets_into_the_next_log() {
+        let directory = tempfile::tempdir().unwrap();
+        let is_silent = || {
+            let opened = Log::open(
+                directory.path(),
+                &CeremonyId([1; 32]),
+                &IdentityKey([2; 32]),
+            );
+            opened.unwrap().1.silent
+        };
+        assert!(!is_silent() && !is_silent());
+        std::fs::remove_dir_all(directory.path().join(LOG_DIRECTORY)).unwrap();
+        assert!(is_silent());
+        assert!(is_silent(), "after a crash");
     }
 }

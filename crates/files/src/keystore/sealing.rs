@@ -98,8 +98,9 @@ pub(super) fn create(
     }
     let (keystore, sealing) = seal(secret, public, path, passphrase, cost, rng)?;
     let written = keystore.write(path, Existing::Keep);
-    if written.is_err() {
-        // Best effort: it opens nothing.
+    let is_absent = || path.try_exists().is_ok_and(|is_there| !is_there);
+    if matches!(written, Err(WriteError::Exists { .. })) || (written.is_err() && is_absent()) {
+        // Best effort: it opens nothing. If the file was written all the same, it is needed.
         let _ = fs::remove_file(sealing);
     }
     written
