@@ -52,30 +52,60 @@ pub async fn gather(
 ) -> Result<(Audited, Vec<SupplyLine>), Failure> {
     let mut lines = BTreeMap::new();
     for (shard, endpoints) in endpoints {
-        lines.insert(*shard, ask(shards, *shard, endpoints).await?);
+        lines.insert(*shard, ask(shards, *shard, endpoints, 0).await?);
     }
     for _ in 0..NEWER_MAX {
         let supplies: Vec<Supply> = lines.values().map(|(_, supply)| supply.clone()).collect();
-        let Err(AuditError::Cut { from: behind, .. }) = audit(&supplies) else {
+        let Err(cut @ AuditError::Cut { from, .. }) = audit(&supplies) else {
             let audited = judge(shards, &supplies)?;
             return Ok((audited, lines.into_values().map(|(line, _)| line).collect()));
         };
-        tokio::time::sleep(PAUSE).await;
-        if let Some(endpoints) = endpoints.get(&behind) {
-            lines.insert(behind, ask(shards, behind, endpoints).await?);
-        }
+        let (Some(endpoints), Some(known)) = (endpoints.get(&from), lines.get_mut(&from)) else {
+            return Err(Failure::new(Kind::Unbalanced, anyhow!(cut)));
+        };
+        *known = covering(shards, endpoints, &known.1, cut).await?;
     }
-    let supplies: Vec<Supply> = lines.into_values().map(|(_, supply)| supply).collect();
-    judge(shards, &supplies).map(|audited| (audited, Vec::new()))
+    let error = anyhow!("money moves faster than the shards' lines are fetched: try again");
+    Err(Failure::new(Kind::Incomplete, error))
 }
 
+/// A newer line of a sender, which covers what another shard has received of it. Its endpoints take turns: one may be behind.
+async fn covering(
+    shards: &Shards,
+    endpoints: &[String],
+    old: &Supply,
+    cut: AuditError,
+) -> Result<(SupplyLine, Supply), Failure> {
+    let (sender, mut went_on) = (old.shard, false);
+    for turn in 0..NEWER_MAX {
+        // At once at first: on a busy network each pause leaves the other lines behind.
+        let (line, supply) = ask(shards, sender, endpoints, turn).await?;
+        if matches!(cut, AuditError::Cut { to, asset, received, .. } if supply.covers(to, asset, received))
+        {
+            return Ok((line, supply));
+        }
+        went_on |= supply.height > old.height;
+        tokio::time::sleep(PAUSE).await;
+    }
+    if went_on {
+        return Err(Failure::new(Kind::Unbalanced, anyhow!(cut)));
+    }
+    let error = anyhow!(
+        "{cut}. Either money was made, or the validators given for shard {sender} are behind: ask others, or again"
+    );
+    Err(Failure::new(Kind::Incomplete, error))
+}
+
+/// The line of the first endpoint that has one, going round from the one numbered `turn`.
 async fn ask(
     shards: &Shards,
     shard: ShardId,
     endpoints: &[String],
+    turn: usize,
 ) -> Result<(SupplyLine, Supply), Failure> {
     let mut failed = None;
-    for endpoint in endpoints {
+    let (before, from) = endpoints.split_at(turn % endpoints.len().max(1));
+    for endpoint in from.iter().chain(before) {
         let asked = async {
             let client = Client::connect(endpoint).await?;
             let line = SupplyLine::fetch(&client, shard).await?;

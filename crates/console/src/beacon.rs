@@ -5,8 +5,8 @@ use quorate_beacon::Operation;
 use quorate_light::{TrustedBeacon, VerifiedRecord};
 use quorate_rpc::beacon::v1::{BeaconShard, GetBeaconRequest, GetBeaconResponse};
 use quorate_types::{
-    BeaconCertificate, Certificate, Encode, Epoch, Height, Network, Outcome, ShardId, ThresholdKey,
-    TransactionId,
+    BeaconCertificate, Certificate, Encode, Epoch, Height, Network, Outcome, RejectCode, ShardId,
+    ThresholdKey, TransactionId,
 };
 
 use crate::client::{Client, DEADLINE, within};
@@ -76,6 +76,15 @@ pub async fn submit(
     let id = TransactionId::of_bytes(&bytes);
     let (outcome, height) = submit_certified(client, id, bytes, &trust).await?;
     match outcome {
+        Outcome::Rejected {
+            code: code @ RejectCode::TooManyGroupSigned,
+        } => {
+            let error = anyhow!(
+                "the beacon has passed over a copy of {id}: {code} ({}). It may still happen: look before you repeat it",
+                code.name()
+            );
+            Err(Failure::new(Kind::InDoubt, error))
+        }
         Outcome::Rejected { code } => {
             let error = anyhow!("the beacon refuses it: {code} ({})", code.name());
             Err(Failure::new(Kind::Rejected, error))

@@ -7,7 +7,8 @@ use clap::Args;
 use quorate_files::genesis_file;
 use quorate_light::{LightError, TrustedBeacon, TrustedKey, VerifiedBundle};
 use quorate_types::{
-    ChainId, Claim, Epoch, EpochProof, Execution, KeySource, ProofBundle, ShardId, ThresholdKey,
+    ChainId, Claim, Epoch, EpochProof, Execution, Genesis, KeySource, ProofBundle, ShardId,
+    ThresholdKey,
 };
 
 use crate::beacon::BeaconState;
@@ -82,11 +83,7 @@ pub fn verify_under(
     let source = format!("the genesis file {}", path.display());
     let bundle = ProofBundle::from_file(bytes).or_fail(Kind::File)?;
     let (shard, _) = bundle.key.place();
-    let has_accounts = match &genesis.network {
-        None => genesis.execution == Execution::Ledger,
-        Some(_) => shard != ShardId::BEACON,
-    };
-    if !has_accounts && matches!(bundle.claim, Claim::NoAccount { .. }) {
+    if !has_accounts(&genesis, shard) && matches!(bundle.claim, Claim::NoAccount { .. }) {
         let error =
             anyhow!("this chain keeps its accounts elsewhere: that one is missing says nothing");
         return Err(Failure::new(Kind::Unverified, error));
@@ -136,4 +133,13 @@ pub async fn vouched(
         return Err(Failure::new(Kind::Endpoint, error));
     }
     Ok(KeySource::Beacon(Box::new(proof)))
+}
+
+/// Whether a chain keeps accounts where proofs of accounts look. Markets and beacons do not: there every account is missing.
+#[must_use]
+pub fn has_accounts(genesis: &Genesis, shard: ShardId) -> bool {
+    match &genesis.network {
+        None => genesis.execution == Execution::Ledger,
+        Some(network) => shard != ShardId::BEACON && network.markets().all(|it| it != shard),
+    }
 }

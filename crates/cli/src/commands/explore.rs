@@ -8,6 +8,7 @@ use axum::Router;
 use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use axum::routing::get;
 use bytes::Bytes;
+use quorate_console::bundle::has_accounts;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
@@ -50,6 +51,10 @@ const BEACON: &str = "/beacon";
 #[derive(Serialize)]
 struct Network {
     pin: Pin,
+    /// The validator's: a beacon's key vouches for all shards alike.
+    shard: u32,
+    /// Whether a missing account means something there.
+    accounts: bool,
     validators: [&'static str; 1],
     #[serde(skip_serializing_if = "Option::is_none")]
     beacon: Option<&'static str>,
@@ -72,6 +77,7 @@ impl ProofSource for Validator {
 pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let genesis = genesis_file::read(&args.genesis).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
+    let shard = ShardId(client.info().await?.shard.unwrap_or_default());
     // Files of committees that have keys of their own start from the beacon's.
     let newest = client.certificate(None).await;
     let is_vouched = newest.is_ok_and(|newest| !newest.vouched.is_empty());
@@ -83,7 +89,6 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
             .ok_or_else(error)
             .or_fail(Kind::Usage)?
     } else {
-        let shard = ShardId(client.info().await?.shard.unwrap_or_default());
         let pin = Pin::of_shard(&genesis, shard);
         pin.with_context(|| {
             format!("{endpoint} is of shard {shard}, which the genesis file does not know")
@@ -92,6 +97,8 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
     };
     let network = Network {
         pin,
+        shard: shard.0,
+        accounts: has_accounts(&genesis, shard),
         validators: ["."],
         beacon: args.beacon.is_some().then_some(&BEACON[1..]),
     };

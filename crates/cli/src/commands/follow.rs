@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::account;
 use super::entry::{Entry, entry};
-use crate::args::TrustArgs;
+use crate::args::{SigningArgs, TrustArgs};
 
 /// How long carrying may take.
 const WAIT: Duration = Duration::from_secs(60);
@@ -28,6 +28,8 @@ pub(crate) struct Arrived {
     height: u64,
     /// Whether the account exists; if not, the payment goes back.
     pub(crate) exists: bool,
+    /// Whether it was there before the payment left. If it was opened later than the payment came, that has gone back.
+    existed: bool,
     /// What it has of the asset, in atoms.
     free: String,
     /// What of it stands behind positions, on a market.
@@ -47,8 +49,13 @@ impl Arrived {
         let collateral = self.collateral.as_ref();
         let collateral =
             collateral.map_or_else(String::new, |atoms| format!(" free and {atoms} posted"));
+        let doubt = if self.existed {
+            ""
+        } else {
+            "note         the account may have been opened after the payment came, which has gone back then: go by the balance\n"
+        };
         format!(
-            "arrived      at shard {} by height {}, whose account has {} atoms{collateral}, proved, trusting {}\n",
+            "arrived      at shard {} by height {}, whose account has {} atoms{collateral}, proved, trusting {}\n{doubt}",
             self.shard, self.height, self.free, self.trusted
         )
     }
@@ -61,13 +68,15 @@ pub(crate) struct Destination {
     asset: AssetId,
     client: Client,
     trust: Trust,
+    /// Whether the account is there before anything is paid.
+    exists: bool,
 }
 
 impl Destination {
     /// Looks, before anything is paid, whether the endpoint is what it should be.
     pub(crate) async fn look(
         endpoint: &str,
-        trust: &TrustArgs,
+        signing: &SigningArgs,
         body: &Body,
     ) -> Result<Option<Self>, Failure> {
         let Body::Send {
@@ -88,20 +97,29 @@ impl Destination {
             );
             return Err(Failure::new(Kind::Usage, error));
         }
+        let trust = trust_in(shard, &signing.trust, &client).await?;
+        // With a number given, the payment may have left long ago. A shard that cannot answer now is paid all the same.
+        let exists = signing.sequence.is_none()
+            && matches!(
+                account::read_free(&client, &trust, &to).await,
+                Ok((Some(_), _))
+            );
         Ok(Some(Self {
             shard,
             to,
             asset,
-            trust: trust_in(shard, trust, &client).await?,
             client,
+            trust,
+            exists,
         }))
     }
 
     /// Waits until a payment that `source`'s shard `own` has certified was consumed.
     pub(crate) async fn arrival(&self, source: &Client, own: ShardId) -> Result<Arrived, Failure> {
         let shard = self.shard;
-        // The payment is certified, so its message is among those that are there now.
-        let message = channel(source, shard).await?.sent;
+        // The payment is certified, so its message is among those that are there now, sent or waiting for room.
+        let Channel { sent, waiting, .. } = channel(source, shard).await?;
+        let message = sent.map(|sent| sent.saturating_add(waiting.unwrap_or_default()));
         let end = Instant::now() + WAIT;
         while channel(&self.client, own).await?.consumed < message {
             if Instant::now() > end {
@@ -134,6 +152,7 @@ impl Destination {
             shard: shard.0,
             height: header.header().height.0,
             exists: found.is_some(),
+            existed: self.exists,
             free: free.to_string(),
             collateral: collateral.map(|atoms| atoms.to_string()),
             trusted: self.trust.source.clone(),

@@ -106,7 +106,14 @@ impl Handed<'_> {
             }
         };
         let status = match answer {
-            Ok(answer) => return Ok(answer.into_inner().outcome),
+            Ok(answer) => {
+                let outcome = answer.into_inner().outcome;
+                if self.is_enough(outcome.as_ref()) {
+                    return Ok(outcome);
+                }
+                let missing = outcome.map_or("outcome", |_| "certificate");
+                return Err(self.in_doubt(self.client.incomplete(missing)));
+            }
             Err(status) => status,
         };
         if was_refused(&status) {
@@ -121,6 +128,15 @@ impl Handed<'_> {
         Err(self.in_doubt(self.client.refused(&status)))
     }
 
+    /// Whether it is as far as is wanted.
+    fn is_enough(&self, outcome: Option<&TransactionOutcome>) -> bool {
+        match self.signing.wait {
+            Wait::Accepted => true,
+            Wait::Committed => outcome.is_some(),
+            Wait::Certified => outcome.is_some_and(|it| it.certificate.is_some()),
+        }
+    }
+
     /// Asks over new lines for a while. `None`: nobody says that it is as far as is wanted.
     async fn ask_again(&self) -> Option<Option<TransactionOutcome>> {
         tell!("the line broke; asking again...");
@@ -133,13 +149,7 @@ impl Handed<'_> {
             let Ok(outcome) = client.outcome(self.signed.id).await else {
                 continue;
             };
-            let certified = outcome.as_ref().map(|it| it.certificate.is_some());
-            let enough = match self.signing.wait {
-                Wait::Accepted => true,
-                Wait::Committed => certified.is_some(),
-                Wait::Certified => certified == Some(true),
-            };
-            if enough {
+            if self.is_enough(outcome.as_ref()) {
                 return Some(outcome);
             }
         }

@@ -20,8 +20,9 @@ use quorate_console::{tell, tls};
 use quorate_types::AssetId;
 
 const AFTER: &str = "\
-What is proved: all accounts under a certified state root together hold exactly what the certified supply says, less collected fees. It is
-checked without handing out accounts. That does not make a proof private: who knows all of an account but its balance could test guesses.
+What is proved: all accounts under a certified state root together hold exactly what the certified supply says, less collected fees. The
+committee writes the supply too: compare it with the genesis, or with `quorate audit`. A proof is not zero-knowledge: accounts of a small
+state can probably be computed from it.
 
 Unaudited: the library that proves and verifies (Plonky3's binary fields, commitments and multilinear proofs, 0.8.0), and the constraints
 here. Believe a proof as you believe software that nobody has reviewed.

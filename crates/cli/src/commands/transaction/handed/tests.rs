@@ -29,6 +29,8 @@ enum Ends {
     Full,
     /// Accounts have a price.
     Priced,
+    /// It says that all is done, and has no certificate.
+    Hasty,
 }
 
 struct Fake(Ends);
@@ -43,6 +45,12 @@ impl SubmitService for Fake {
         Err(match self.0 {
             Ends::Waiting => Fault::wait_timeout(&signed.unwrap().id()).into(),
             Ends::Broken => Status::unknown("transport error"),
+            Ends::Hasty => {
+                return Ok(Response::new(SubmitTransactionResponse {
+                    outcome: Some(TransactionOutcome::default()),
+                    ..SubmitTransactionResponse::default()
+                }));
+            }
             Ends::Full => Fault::pool_full(Duration::ZERO).into(),
             Ends::Priced => Fault::rejected(RejectCode::InsufficientFree).into(),
         })
@@ -196,4 +204,12 @@ async fn who_cannot_pay_for_an_account_learns_who_opens_it() {
     let owner = IdentitySecret::from_bytes(&[5; 32]).public();
     let command = format!("quorate tx transfer --from-key KEYSTORE --to-new {owner}:0 ");
     assert!(failure.to_string().contains(&command), "{failure}");
+}
+
+#[tokio::test]
+async fn an_answer_without_the_certificate_that_was_asked_for_is_no_success() {
+    let (outcome, _) = hand_in(Ends::Hasty, "certified").await;
+    assert_eq!(outcome.unwrap_err().kind(), Kind::InDoubt);
+    let (outcome, _) = hand_in(Ends::Hasty, "committed").await;
+    assert!(outcome.unwrap().is_some());
 }
