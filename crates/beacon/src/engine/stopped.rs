@@ -26,7 +26,8 @@ impl Beacon {
     /// either, and is left alone.
     pub(super) fn stop_silent(&mut self, effects: &mut Vec<Effect>) {
         let epoch = self.state.record.epoch;
-        let most = self.state.parameters.rules.stall_epochs;
+        // The newest record is always one later than any anchor.
+        let most = self.state.parameters.rules.stall_epochs.max(2);
         #[cfg(test)]
         let most = if self.is_mutant(Mutation::StopAnybody) {
             0

@@ -278,3 +278,19 @@ fn a_shard_that_contradicts_itself_is_stopped_at_once() {
     walk.take(anchor(naming(&sitting, 4, record)));
     assert_eq!(walk.beacon.stopped(SHARD).unwrap().shown, Some(Height(4)));
 }
+
+#[test]
+fn a_shard_that_speaks_in_each_epoch_is_not_stopped_however_few_it_may_miss() {
+    let mut founding = founding(Placement::Drawn { seats: 4 });
+    founding.parameters.rules.stall_epochs = 1;
+    let mut walk = Walk::new(Placement::Drawn { seats: 4 });
+    walk.beacon = Beacon::new(founding, &Fake).unwrap();
+    walk.beacon.set_rules(RulesNumber(2));
+    walk.draw();
+    let record = walk.beacon.record().hash();
+    walk.take(anchor(naming(&walk.sitting(1), 4, record)));
+    let effects = walk.pass(walk.beacon.parameters().rules.turn_length);
+    assert_eq!(walk.beacon.record().epoch, Epoch(1));
+    let is_stop = |effect: &Effect| matches!(effect, Effect::Stopped { .. });
+    assert!(!effects.iter().any(is_stop));
+}
