@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_margin::{
-    Change, Explanation, FeedExplanation, Grid, Lane, LaneId, Portfolio, ScenarioTable,
+    Change, Explanation, FeedExplanation, Grid, LEGS_MAX, Lane, LaneId, Portfolio, ScenarioTable,
     VOLATILITIES, Verdict, explain, is_risk_reducing, surplus, upper,
 };
 use quorate_types::{AccountId, AssetId, Hash32, InstrumentId, RejectCode};
@@ -63,7 +63,7 @@ pub struct Rehearsed {
     /// The account.
     pub account: AccountId,
     /// Changes of which any may happen without the others: one, or one for each fill. `None` for a fill that would be refused as
-    /// things are. Those within a line of credit are left out: the line has reserved what they can cost.
+    /// things are, and for a change in very many positions. Those within a line of credit are left out: the line has reserved what they can cost.
     pub changes: Vec<Option<Change>>,
 }
 
@@ -129,13 +129,13 @@ impl Market {
                 let change = match &signed.operation.body {
                     // What is in doubt is reserved beside the portfolio.
                     Body::CrossPrepare { cash, .. } => {
-                        Change::new(*cash, &[]).map_err(margin_code)?
+                        Some(Change::new(*cash, &[]).map_err(margin_code)?)
                     }
                     _ => difference(&before, &after)?,
                 };
                 Ok(Rehearsed {
                     account,
-                    changes: vec![Some(change)],
+                    changes: vec![change],
                 })
             })
             .collect()
@@ -205,7 +205,7 @@ impl Market {
                 }
                 let change = difference(&before?, &self.portfolio_at(account)?)?;
                 let changes = rehearsed.entry(account).or_default();
-                changes.push(is_filled.then_some(change));
+                changes.push(change.filter(|_| is_filled));
             }
         }
         let rehearsed = rehearsed.into_iter();
@@ -376,9 +376,9 @@ impl Market {
     }
 }
 
-/// The difference that a change of an account makes in margin's terms.
-fn difference(before: &Portfolio, after: &Portfolio) -> Result<Change, RejectCode> {
-    // An account can have more positions than a change has legs.
+/// The difference that a change of an account makes in margin's terms. `None`: it is in more positions than a change has legs, as when
+/// a slice of a large account is taken over.
+fn difference(before: &Portfolio, after: &Portfolio) -> Result<Option<Change>, RejectCode> {
     let changed = |of: &Portfolio, other: &Portfolio| {
         let positions = of.positions().iter().copied();
         let changed = positions.filter(|it| other.positions().binary_search(it).is_err());
@@ -391,6 +391,10 @@ fn difference(before: &Portfolio, after: &Portfolio) -> Result<Change, RejectCod
             None => legs.push((id, -lots)),
         }
     }
+    if legs.len() > LEGS_MAX {
+        return Ok(None);
+    }
     let cash = after.cash().checked_sub(before.cash());
-    Change::new(cash.ok_or(RejectCode::Overflow)?, &legs).map_err(margin_code)
+    let change = Change::new(cash.ok_or(RejectCode::Overflow)?, &legs);
+    change.map(Some).map_err(margin_code)
 }

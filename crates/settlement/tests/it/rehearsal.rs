@@ -140,15 +140,25 @@ fn transfers_move_free_balances_and_nothing_else() {
 #[test]
 fn an_account_with_many_positions_can_be_tried_out() {
     let mut bench = Bench::new();
-    for instrument in (100..140).map(InstrumentId) {
+    for instrument in (100..170).map(InstrumentId) {
         let listing = listing_of(instrument, ETH_FEED, Terms::Perpetual);
         let body = bench.setting.list(listing);
         bench.done(&[], body);
-        bench.trade(ALICE, BOB, &[Bench::leg(instrument, 1, SPOT)]);
+        bench.trade(MALLORY, BOB, &[Bench::leg(instrument, 10, SPOT)]);
     }
     let trade = Body::Trade(vec![Bench::leg(PERPETUAL, 2, SPOT)]);
-    let signed = bench.signed(&[ALICE, BOB], trade);
+    let signed = bench.signed(&[BOB, ALICE], trade);
     let tried = bench.market.rehearse(&signed).unwrap();
-    let change = tried[0].changes[0].as_ref().unwrap();
+    let bobs = tried.iter().find(|it| it.account == id(BOB)).unwrap();
+    let change = bobs.changes[0].as_ref().unwrap();
     assert_eq!(change.legs(), [(PERPETUAL, 2)]);
+
+    // Or many small positions would keep liquidators away.
+    bench.breach();
+    let call = bench.call(MALLORY);
+    bench.done(&[], call);
+    bench.pass(4, 0);
+    let signed = bench.signed(&[IDLE], bench.liquidate(MALLORY, 10, 20));
+    assert_eq!(bench.market.rehearse(&signed).unwrap()[0].changes, [None]);
+    bench.send(&signed).unwrap();
 }
