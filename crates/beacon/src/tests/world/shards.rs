@@ -154,7 +154,8 @@ impl World {
         let Some(seats) = self.beacon.seats(shard).cloned() else {
             return Ok(());
         };
-        if self.shards[at].committee != known || self.beacon.successor(shard).is_some() {
+        let is_gone = self.shards[at].is_lost || self.shards[at].committee != known;
+        if is_gone || self.beacon.successor(shard).is_some() {
             return Ok(());
         }
         let sitting: Vec<_> = known.members().iter().map(|it| it.identity).collect();
