@@ -202,7 +202,11 @@ async fn run_once(
         Ok(reason) => {
             info!(reason, "stopping");
             supervisor.stopping();
-            node.shutdown().await.context("while stopping")?;
+            match node.shutdown().await {
+                // Neither is a failure: the next start goes on from there.
+                Err(NodeError::TermOver { .. } | NodeError::Behind { .. }) => {}
+                stopped => stopped.context("while stopping")?,
+            }
             Ok(End::Asked(reason))
         }
         Err(error) => {
