@@ -1,6 +1,7 @@
 //! Starts tasks. The runtime's code is compiled again for each type of task, so here all have one type.
 
 use std::any::Any;
+use std::sync::{Arc, LazyLock};
 
 use futures_util::future::BoxFuture;
 use tokio::sync::Semaphore;
@@ -21,17 +22,26 @@ pub fn blocking<T: Send + 'static>(
     async { Ok(*done.await?.downcast().expect("the work gives this type")) }
 }
 
-/// The same for a client, which may hang up and ask again: a few are at work at a time, and what waits is dropped with its call.
-pub(crate) async fn blocking_for_client<T: Send + 'static>(
+/// The same, once one of the `places` is free. The work keeps its place until it is done; what waits for one is dropped with its caller.
+pub(crate) async fn blocking_within<T: Send + 'static>(
+    places: &Arc<Semaphore>,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, JoinError> {
-    static PLACES: Semaphore = Semaphore::const_new(8);
-    let place = PLACES.acquire().await.expect("it is never closed");
+    let place = Arc::clone(places).acquire_owned().await;
+    let place = place.expect("nobody closes them");
     let done = blocking(move || {
         let _place = place;
         work()
     });
     done.await
+}
+
+/// The same for what the services do for a client themselves, within a few places of the process.
+pub(crate) async fn blocking_for_client<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, JoinError> {
+    static PLACES: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new(8)));
+    blocking_within(&PLACES, work).await
 }
 
 fn start(work: Box<dyn FnOnce() -> Anything + Send>) -> JoinHandle<Anything> {

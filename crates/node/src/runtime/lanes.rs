@@ -45,13 +45,7 @@ impl Lanes {
         lane: Lane,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, JoinError> {
-        let places = Arc::clone(&self.0[lane as usize]);
-        let place = places.acquire_owned().await.expect("no lane is closed");
-        let done = tasks::blocking(move || {
-            let _place = place;
-            work()
-        });
-        done.await
+        tasks::blocking_within(&self.0[lane as usize], work).await
     }
 }
 
