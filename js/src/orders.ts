@@ -68,7 +68,7 @@ export class Signer {
   static async open(keystore: string, passphrase: string, sub = 0): Promise<Signer> {
     const { crypto: { kdf, cipher, checksum }, sealing } = JSON.parse(keystore);
     const known = kdf.function === "scrypt" && cipher.function === "aes-128-ctr" && checksum.function === "sha256";
-    if (!known || sealing) throw new TypeError("this is no key store of an identity");
+    if (!known || sealing) throw new TypeError("this is no key store of a wallet");
     const text = passphrase.normalize("NFKD").replace(/[\0-\x1f\x7f-\x9f]/g, "");
     const { n, r, p, dklen, salt } = kdf.params;
     const derived = await scryptAsync(text, unhex(salt, 32, "salt"), { N: n, r, p, dkLen: dklen, maxmem: 2 ** 31 });

@@ -1,6 +1,6 @@
 """Signs orders for venues of a Quorate market, and cancels them.
 
-    >>> signer = Signer.open(Path("identity.json").read_text(), passphrase)     # what `quorate keys new` wrote
+    >>> signer = Signer.open(Path("wallet.json").read_text(), passphrase)       # what `quorate keys new` wrote
     >>> signed = signer.order(Order(chain=chain, shard=0, venue=venue, instrument=1, side="buy", lots=10,
     ...                             limit_price=200_000_000_000, fee_cap_ppm=500, expires=now_ms + 60_000, nonce=1))
     >>> signed.id, signed.data                                                  # how it will be called, and what a venue gets
@@ -92,13 +92,13 @@ class Signer:
     def open(cls, keystore: str, passphrase: str, sub: int = 0) -> Signer:
         """Opens a key store that ``quorate keys new`` wrote: its text.
 
-        :raises ValueError: if it is none of an identity, or the passphrase is wrong
+        :raises ValueError: if it is none of a wallet, or the passphrase is wrong
         """
         document = json.loads(keystore)
         kdf, cipher, checksum = (document["crypto"][part] for part in ("kdf", "cipher", "checksum"))
         functions = (kdf["function"], cipher["function"], checksum["function"])
         if functions != ("scrypt", "aes-128-ctr", "sha256") or document.get("sealing"):
-            raise ValueError("this is no key store of an identity")
+            raise ValueError("this is no key store of a wallet")
         text = re.sub(r"[\0-\x1f\x7f-\x9f]", "", unicodedata.normalize("NFKD", passphrase))
         cost = kdf["params"]
         salt = bytes.fromhex(cost["salt"])

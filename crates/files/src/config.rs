@@ -65,11 +65,11 @@ pub struct Config {
     pub pruning: Pruning,
     /// What to log.
     pub log: Log,
-    /// Where the other members of the committee listen. Entries for this validator itself are allowed and ignored, so
-    /// that all members can share one list.
+    /// Where the other members of the committee listen. All members can share one list: the validator's own entry is
+    /// where the others reach it, and chooses where it listens (see [`Config::read`]).
     pub peers: Vec<Peer>,
     /// Where the other shards of the network are reached, and its beacon, which is number 0. The validator carries between them and
-    /// its own shard, whose entry is allowed and ignored, so that all validators of the network can share one list.
+    /// its own shard, whose entry says where it enrols. All validators of the network can share one list.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shards: Vec<ShardEndpoints>,
 }
