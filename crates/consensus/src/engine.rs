@@ -1,6 +1,7 @@
 //! The engine: one validator's DAG, what it has decided, and what it should do next.
 
 mod commit;
+mod inventory;
 mod propose;
 mod receive;
 
@@ -18,6 +19,7 @@ use crate::dag::Dag;
 use crate::distance::Distances;
 use crate::fetch::Fetcher;
 use crate::intake::Intake;
+use crate::inventory::Inventories;
 use crate::io::{Effect, Input};
 #[cfg(any(test, feature = "mutants"))]
 use crate::options::Mutation;
@@ -46,6 +48,7 @@ pub struct Consensus {
     dag: Dag,
     intake: Intake,
     fetcher: Fetcher,
+    inventories: Inventories,
     suspects: Suspects,
     distances: Distances,
     coins: Coins,
@@ -149,6 +152,7 @@ impl Consensus {
             dag: Dag::new(rule, committee.start().round, checkpoint.gc_round),
             intake: Intake::new(&options, size),
             fetcher: Fetcher::new(options.fetch, me, size),
+            inventories: Inventories::new(me, size, options.fetch.inventory_interval_micros),
             suspects: Suspects::new(size, suspicion_micros(&options)),
             distances: Distances::new(
                 size,
@@ -242,6 +246,7 @@ impl Consensus {
                 self.ask_coin(round, out);
             }
             Input::CoinShares { from, shares } => self.take_coin_shares(from, shares, out),
+            Input::Inventory { from, blocks } => self.take_inventory(from, &blocks, out),
             Input::PayloadWaiting(waiting) => self.proposer.payload_waiting = waiting,
             Input::Tick => {}
         }
@@ -262,6 +267,7 @@ impl Consensus {
         let proposal = self.next_proposal().map(|(at, _)| at);
         let others = [
             self.fetcher.deadline(),
+            self.inventories.deadline(),
             self.coins.patience.deadline(),
             self.coins.shortage.deadline(),
         ];
@@ -369,6 +375,7 @@ impl Consensus {
         }
         self.propose(out);
         self.fetch_coin_shares(out);
+        self.fetch_inventory(out);
         let (intake, suspects, now) = (&self.intake, &self.suspects, self.now);
         let dependents = |block: &BlockRef| intake.dependent_authors(block);
         let suspected = |author| suspects.contains(author, now);

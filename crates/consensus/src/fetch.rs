@@ -32,6 +32,9 @@ pub(crate) struct Fetcher {
 /// there can be liars, and as many again.
 const SUSPECTS_AT_ONCE: u64 = 84;
 
+/// Blocks without an allowance are looked at so many microseconds apart on average, however many parents liars invent.
+const LOOK_MICROS: u64 = 20;
+
 #[derive(Debug)]
 struct Ask {
     due: Timestamp,
@@ -107,6 +110,7 @@ impl Fetcher {
         suspected: impl Fn(ValidatorIndex) -> bool,
     ) -> Vec<(ValidatorIndex, Vec<BlockRef>)> {
         let mut requests: SortedMap<ValidatorIndex, Vec<BlockRef>> = SortedMap::new();
+        let crowded = self.wanted.len() as u64 * LOOK_MICROS;
         while let Some(&(due, block)) = self.due.first() {
             if due > now {
                 break;
@@ -139,13 +143,15 @@ impl Fetcher {
                     }
                 }
             }
-            // Without an allowance it waits as if it had been asked for.
-            if ask.charged.is_some() {
+            let mut wait = self.options.retry_wait_micros(ask.tries);
+            if ask.charged.is_none() {
+                wait = wait.max(crowded);
+            } else {
+                ask.tries += 1;
                 let peer = ask.next_peer(&block, &authors, self.me, self.size);
                 requests.entry(peer).or_default().push(block);
             }
-            ask.due = now.plus_micros(self.options.retry_wait_micros(ask.tries));
-            ask.tries += u32::from(ask.charged.is_some());
+            ask.due = now.plus_micros(wait);
             self.due.insert((ask.due, block));
         }
         let mut bounded = Vec::new();
@@ -251,6 +257,34 @@ mod tests {
             .map(|(peer, blocks)| (peer.0, blocks.len()))
             .collect();
         assert_eq!(sizes, [(1, 2), (1, 1), (2, 1)]);
+    }
+
+    #[test]
+    fn many_invented_parents_are_each_looked_at_more_rarely() {
+        let mut fetcher = Fetcher::new(FetchOptions::default(), ValidatorIndex(0), 4);
+        for round in (0..50_000).map(Round) {
+            fetcher.want(
+                BlockRef {
+                    round,
+                    ..block(1, 1)
+                },
+                None,
+                Timestamp(0),
+            );
+        }
+        let looks = std::cell::Cell::new(0);
+        let dependents = |_: &BlockRef| {
+            looks.set(looks.get() + 1);
+            vec![ValidatorIndex(1)]
+        };
+        while let Some(now) = fetcher.deadline().filter(|now| now.0 < 1_000_000) {
+            fetcher.requests(now, dependents, |_| false);
+        }
+        assert_eq!(
+            looks.get(),
+            50_000 + 4 * 256,
+            "those that are asked for, five times"
+        );
     }
 
     /// Blocks by 4, who was caught, are asked for on behalf of 2, and never of 4 itself; and of 2 no more than its rate allows.

@@ -137,6 +137,12 @@ impl Intake {
         self.awaited.contains_key(block)
     }
 
+    /// Whether another block of its slot was seen first.
+    pub(crate) fn is_twin(&self, block: &BlockRef) -> bool {
+        let first = self.slots.get(&(block.round, block.author));
+        first.is_some_and(|first| first.id != block.id)
+    }
+
     /// Authors of the blocks that wait for `block`, lowest waiting block first, and then of those that wait for these, and so
     /// on, each once.
     ///

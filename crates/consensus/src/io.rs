@@ -52,6 +52,13 @@ pub enum Input {
         /// Rounds and shares.
         shares: Vec<(Round, Signature)>,
     },
+    /// Blocks that a member says it holds: the answer to [`Effect::FetchInventory`].
+    Inventory {
+        /// Who says so.
+        from: ValidatorIndex,
+        /// The blocks; nothing about them was checked.
+        blocks: Vec<BlockRef>,
+    },
     /// Whether transactions wait for a block of this validator. Serves pacing only.
     PayloadWaiting(bool),
     /// Time passed; see `Consensus::deadline`. One too many does no harm.
@@ -97,6 +104,14 @@ pub enum Effect {
         peer: ValidatorIndex,
         /// The blocks, ascending; at most [`crate::FetchOptions::refs_per_request_max`].
         blocks: Vec<BlockRef>,
+    },
+    /// Ask a peer which blocks its log has: the lowest [`INVENTORY_MAX`](crate::INVENTORY_MAX) after one, ascending. Answered by
+    /// [`Input::Inventory`], if at all.
+    FetchInventory {
+        /// Whom to ask.
+        peer: ValidatorIndex,
+        /// No such block need exist.
+        after: BlockRef,
     },
     /// Combine these shares of a round's coin, one an author, and answer with [`Input::Coin`] or [`Input::CoinShort`].
     CombineCoin {

@@ -43,8 +43,11 @@
 //! - B's author holds X: then X is asked for on behalf of B's author, since those for whom a question is asked are the authors of
 //!   all blocks that wait for the answer, at first hand or not. Questions under way are bounded and each ends, the rate is above zero,
 //!   and B has finitely many ancestors.
-//! - B's author had forgotten X's round: some commit made it forget, and that rests on blocks which it held without X. They are taken
-//!   here by the same argument, make the same commit, and X is forgotten here too.
+//! - B's author had forgotten X's round: some commit made it forget, and that rests on blocks which it held without X. They need not be
+//!   ancestors of any block. But whoever gets no further asks members what they hold (`inventory.rs`), and takes that from the lowest
+//!   on. So they come here, make the same commit, and X is forgotten here too.
+//!
+//! That also brings back what had to be given up for want of room, and what waits behind questions that have no answer.
 //!
 //! No rule of validity or of commits knows suspects. Two honest validators may suspect different members at different times; below a
 //! block that both hold they hold the same ancestors, which is all that the commit rule looks at. Rounds need a quorum of blocks, which
@@ -77,6 +80,7 @@ mod drawn;
 mod engine;
 mod fetch;
 mod intake;
+mod inventory;
 mod io;
 mod journal;
 mod options;
@@ -95,6 +99,7 @@ mod verify;
 pub use checkpoint::Checkpoint;
 pub use coin::leaders;
 pub use engine::Consensus;
+pub use inventory::INVENTORY_MAX;
 pub use io::{Effect, Input, Proposal, Source};
 #[cfg(any(test, feature = "mutants"))]
 pub use options::Mutation;

@@ -85,6 +85,8 @@ pub struct FetchOptions {
     pub retry_first_micros: u64,
     /// The longest such wait, in microseconds.
     pub retry_most_micros: u64,
+    /// While no further round gets its quorum, one member after the other is asked what it holds, so far apart in microseconds.
+    pub inventory_interval_micros: u64,
 }
 
 /// A deliberate mistake in the commit rule, or in whose blocks are taken: tests must notice each of them.
@@ -173,6 +175,8 @@ impl Default for FetchOptions {
             suspects_interval_micros: 5_000,
             retry_first_micros: 50_000,
             retry_most_micros: 2_000_000,
+            // Longer than a round takes around the world.
+            inventory_interval_micros: 1_000_000,
         }
     }
 }

@@ -6,4 +6,5 @@ mod dags;
 mod differential;
 mod engine;
 mod model;
+mod standstill;
 mod verifying;

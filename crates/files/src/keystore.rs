@@ -37,16 +37,14 @@ mod sealing;
 mod secret_file;
 
 use std::fmt;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::Path;
 
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_crypto::{IdentitySecret, ShareSecret};
-use quorate_types::{EncryptionKey, IdentityKey, Member, ThresholdKey};
+use quorate_types::{EncryptionKey, IdentityKey, ThresholdKey};
 use rand_core::CryptoRng;
 use zeroize::Zeroizing;
 
-use crate::config::Config;
 use crate::plain::{Audience, Existing, WriteError, write_file};
 
 pub use cipher::{SCRYPT_LOG2_DEFAULT, SCRYPT_LOG2_DEVNET, ScryptCost, ScryptCostError};
@@ -63,55 +61,6 @@ use secret_file::{read_with_mode, text_of};
 const KEYSTORE_BYTES_MAX: u64 = 64 * 1024;
 /// The version of the layout (EIP-2335).
 const VERSION: u64 = 4;
-
-/// The secrets of one validator.
-pub struct Secrets {
-    /// Signs its blocks and authenticates its connections.
-    pub identity: IdentitySecret,
-    /// Its share of the committee's key. A newcomer has none yet.
-    pub share: Option<ShareSecret>,
-    /// Its share in the next committee, if it is there already: taken once that committee sits.
-    pub next_share: Option<ShareSecret>,
-    /// Seals the keys that the validator makes for itself. Without it the validator takes no part when its committee changes by itself.
-    pub passphrase: Option<Arc<Passphrase>>,
-}
-
-impl Secrets {
-    /// A second copy, for a node that starts again in the same process: a passphrase may be readable only once.
-    #[must_use]
-    pub fn duplicate(&self) -> Self {
-        Self {
-            identity: IdentitySecret::from_bytes(&self.identity.expose_bytes()),
-            share: self.share.as_ref().map(copy_share),
-            next_share: self.next_share.as_ref().map(copy_share),
-            passphrase: self.passphrase.clone(),
-        }
-    }
-
-    /// The secrets with the share that a member's public key belongs to. If the next share is the one, it is the one in the
-    /// configuration too.
-    #[must_use]
-    pub fn for_member(mut self, member: &Member, config: &mut Config) -> Self {
-        if let Some(next) = self.next_share.take()
-            && next.public_key() == member.share_key
-        {
-            self.share = Some(next);
-            let path = config.next_share_keystore.take();
-            config.share_keystore = path.unwrap_or_else(|| config.share_keystore.clone());
-        }
-        self
-    }
-}
-
-/// A second copy of a share, which is wiped like the first.
-///
-/// # Panics
-/// Never: what a secret exposes is a secret again.
-#[must_use]
-pub fn copy_share(share: &ShareSecret) -> ShareSecret {
-    let copy = ShareSecret::from_bytes(&share.expose_bytes());
-    copy.expect("a share's bytes are those of a share")
-}
 
 /// What a key store holds, and the public key that belongs to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -240,20 +189,32 @@ impl Keystore {
         exposed.map_or(Ok(keystore), Err)
     }
 
-    /// Refuses a place for something else where a key store is, whoever may read it.
+    /// Reads a key store that is not to be opened, whoever may read it: one that others can read needs erasing all the more.
     ///
     /// # Errors
-    /// [`WriteError::Key`].
+    /// [`KeystoreError`].
+    pub fn inspect(path: &Path) -> Result<Self, KeystoreError> {
+        let (text, _) = read_with_mode(path, KEYSTORE_BYTES_MAX)?;
+        Self::parse(text_of(&text, path)?.as_bytes(), path)
+    }
+
+    /// Refuses a place for something else where a key store is, its sealing key, or a passphrase that was drawn.
+    ///
+    /// # Errors
+    /// [`WriteError::Key`], [`WriteError::Opener`].
     pub fn require_none(path: &Path) -> Result<(), WriteError> {
         // A pipe or a terminal would be waited for.
-        let read = path
-            .is_file()
-            .then(|| read_with_mode(path, KEYSTORE_BYTES_MAX));
-        let parses = |bytes: &[u8]| Self::parse(text_of(bytes, path)?.as_bytes(), path);
-        match read {
-            Some(Ok((bytes, _))) if parses(&bytes).is_ok() => Err(WriteError::Key {
-                path: path.to_owned(),
-            }),
+        if !path.is_file() {
+            return Ok(());
+        }
+        let path = path.to_owned();
+        if Self::inspect(&path).is_ok() {
+            return Err(WriteError::Key { path });
+        }
+        match read_with_mode(&path, KEYSTORE_BYTES_MAX) {
+            Ok((bytes, _)) if SealingKey::is_in(&bytes) || Passphrase::is_drawn(&bytes) => {
+                Err(WriteError::Opener { path })
+            }
             _ => Ok(()),
         }
     }
@@ -422,69 +383,6 @@ impl Keystore {
     }
 }
 
-impl Secrets {
-    /// Opens the key stores that a configuration names. A next share that was erased is none: its resharing was given up.
-    ///
-    /// # Errors
-    /// [`KeystoreError`].
-    pub fn open(config: &Config) -> Result<Self, KeystoreError> {
-        Self::open_newcomer(config)?.open_shares(config, None)
-    }
-
-    /// The same identity with the shares that a configuration names by now. The passphrase is not read again, for it may have been
-    /// readable only once. Nor is a key store decrypted whose share is at hand, here or as `made`: the chain waits meanwhile.
-    ///
-    /// # Errors
-    /// [`KeystoreError`].
-    pub fn open_shares(
-        self,
-        config: &Config,
-        made: Option<ShareSecret>,
-    ) -> Result<Self, KeystoreError> {
-        let passphrase = self.passphrase.ok_or(KeystoreError::NoPassphrase)?;
-        let at_hand = [self.share, self.next_share, made];
-        let share = |path: &PathBuf| {
-            let keystore = Keystore::read(path)?;
-            let mut at_hand = at_hand.iter().flatten();
-            match at_hand.find(|share| PublicKey::Share(share.public_key()) == keystore.public()) {
-                Some(share) if !keystore.is_erased(path) => Ok(copy_share(share)),
-                _ => keystore.open_share(&passphrase, path),
-            }
-        };
-        let next = match config.next_share_keystore.as_ref().map(share) {
-            Some(Err(KeystoreError::Erased { path, .. })) => {
-                let path = path.display();
-                tracing::warn!(
-                    "{path} is erased: take next_share_keystore out of the configuration"
-                );
-                None
-            }
-            next => next.transpose()?,
-        };
-        Ok(Self {
-            identity: self.identity,
-            share: Some(share(&config.share_keystore)?),
-            next_share: next,
-            passphrase: Some(passphrase),
-        })
-    }
-
-    /// Opens the identity alone, of a validator that has no share yet.
-    ///
-    /// # Errors
-    /// [`KeystoreError`].
-    pub fn open_newcomer(config: &Config) -> Result<Self, KeystoreError> {
-        let passphrase = Passphrase::locate(config.passphrase_file.as_deref())?;
-        let identity = &config.identity_keystore;
-        Ok(Self {
-            identity: Keystore::read(identity)?.open_identity(&passphrase, identity)?,
-            share: None,
-            next_share: None,
-            passphrase: Some(Arc::new(passphrase)),
-        })
-    }
-}
-
 impl PublicKey {
     /// Of which kind the secret is.
     #[must_use]
@@ -510,7 +408,7 @@ impl PublicKey {
 impl fmt::Display for KeyKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Identity => "validator identity",
+            Self::Identity => "signing key",
             Self::Share => "threshold share",
             Self::Encryption => "encryption key",
         })

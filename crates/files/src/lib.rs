@@ -11,5 +11,6 @@ mod json_text;
 pub mod keystore;
 mod plain;
 pub mod seat;
+pub mod secrets;
 
 pub use plain::{Audience, Existing, WriteError, read_text, text, write_file, write_file_with};

@@ -38,6 +38,12 @@ pub enum WriteError {
         /// The file.
         path: PathBuf,
     },
+    /// The file is a sealing key or a passphrase.
+    #[error("{} opens a key store, and is not written over: choose another place", path.display())]
+    Opener {
+        /// The file.
+        path: PathBuf,
+    },
     /// The operating system refused.
     #[error("cannot write {}: {source}", path.display())]
     Io {
@@ -99,7 +105,8 @@ pub fn write_file(
     audience: Audience,
     existing: Existing,
 ) -> Result<(), WriteError> {
-    write_file_with(path, audience, existing, |file| {
+    // No buffer, which would keep a copy of a secret.
+    write_whole(path, audience, existing, |file| {
         file.write_all(content).map_err(|source| WriteError::Io {
             path: path.to_owned(),
             source,
@@ -117,6 +124,23 @@ pub fn write_file_with<T, E: From<WriteError>>(
     existing: Existing,
     write: impl FnOnce(&mut dyn Write) -> Result<T, E>,
 ) -> Result<T, E> {
+    write_whole(path, audience, existing, |file| {
+        let mut buffered = BufWriter::new(file);
+        let written = write(&mut buffered)?;
+        buffered.flush().map_err(|source| WriteError::Io {
+            path: path.to_owned(),
+            source,
+        })?;
+        Ok(written)
+    })
+}
+
+fn write_whole<T, E: From<WriteError>>(
+    path: &Path,
+    audience: Audience,
+    existing: Existing,
+    write: impl FnOnce(&mut dyn Write) -> Result<T, E>,
+) -> Result<T, E> {
     let failed = |source| WriteError::Io {
         path: path.to_owned(),
         source,
@@ -127,10 +151,7 @@ pub fn write_file_with<T, E: From<WriteError>>(
     };
     // The temporary file is made with mode 0600, so that a secret is never readable by others, not even briefly.
     let mut file = tempfile::NamedTempFile::new_in(directory).map_err(failed)?;
-    let mut buffered = BufWriter::new(&mut file);
-    let written = write(&mut buffered)?;
-    buffered.flush().map_err(failed)?;
-    drop(buffered);
+    let written = write(&mut file)?;
     if audience == Audience::Everybody {
         let mode = std::fs::Permissions::from_mode(0o644);
         file.as_file().set_permissions(mode).map_err(failed)?;

@@ -190,7 +190,7 @@ impl Kept {
         kind: &str,
         needed: impl Fn(&Path, PublicKey) -> bool,
     ) -> Result<(), KeystoreError> {
-        for (path, key) in list(&self.directory, kind) {
+        for (path, key) in list_by(&self.directory, kind, Keystore::inspect) {
             if !needed(&path, key) {
                 keystore::erase(&path)?;
                 fs::remove_file(&path).map_err(|source| failed(&path, source))?;
@@ -279,7 +279,7 @@ pub(crate) fn shares(data_dir: &Path) -> Vec<PathBuf> {
 /// The key of the share in a key store, unless it is erased.
 #[inline]
 pub(crate) fn opens(path: &Path) -> Option<ThresholdKey> {
-    let keystore = Keystore::read(path).ok()?;
+    let keystore = Keystore::inspect(path).ok()?;
     match keystore.public() {
         PublicKey::Share(key) if !keystore.is_erased(path) => Some(key),
         _ => None,
@@ -298,9 +298,19 @@ pub(crate) fn identity(config: &Config) -> Option<IdentityKey> {
 /// Key stores of a kind that can be opened, with what they hold. One whose sealing key is gone is of no use.
 #[inline]
 fn list(directory: &Path, kind: &str) -> Vec<(PathBuf, PublicKey)> {
+    list_by(directory, kind, Keystore::read)
+}
+
+/// The same, of those that `read` does not refuse.
+#[inline]
+fn list_by(
+    directory: &Path,
+    kind: &str,
+    read: fn(&Path) -> Result<Keystore, KeystoreError>,
+) -> Vec<(PathBuf, PublicKey)> {
     let files = files(directory, kind).into_iter();
     let stores = files.filter_map(|path| {
-        let keystore = Keystore::read(&path).ok()?;
+        let keystore = read(&path).ok()?;
         (!keystore.is_erased(&path)).then(|| (path, keystore.public()))
     });
     stores.collect()

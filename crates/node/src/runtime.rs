@@ -62,7 +62,7 @@ use std::time::Duration;
 
 use quorate_crypto::ShareSecret;
 use quorate_files::address::ListenAddress;
-use quorate_files::keystore::copy_share;
+use quorate_files::secrets::copy_share;
 use quorate_types::{Timestamp, ValidatorIndex};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;

@@ -24,6 +24,9 @@ pub(crate) enum Message {
     Certificate(Arc<Certificate>),
     /// Asks for blocks.
     Fetch(Arc<Vec<BlockRef>>),
+    /// Asks which blocks the log has after one.
+    FetchInventory(BlockRef),
+    Inventory(Vec<BlockRef>),
     /// Asks for coin shares apart from blocks.
     FetchCoinShares(Vec<Round>),
     CoinShares(Vec<(Round, Signature)>),

@@ -274,6 +274,9 @@ impl Process {
                 hub.asked.extend(asked);
                 hub.send(self.me, peer, Message::Fetch(Arc::new(blocks)));
             }
+            Effect::FetchInventory { peer, after } => {
+                hub.send(self.me, peer, Message::FetchInventory(after));
+            }
             Effect::FetchCoinShares { peer, rounds } => {
                 if !hub.makes(DriverFault::SharesInBlocksOnly) {
                     hub.counters.coin_shares_asked += 1;

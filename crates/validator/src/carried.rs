@@ -63,12 +63,14 @@ impl Carried {
         self.past
     }
 
-    /// The records to go on with from `height`, at least one. The bound comes first: it says that nothing is lost, unless the next
-    /// record says that something is.
+    /// The records to go on with from `height`, at least one. Who is lost writes no bound: that would end the loss if the log
+    /// were cut behind it.
     #[must_use]
     pub fn records(mut self, height: Height) -> Vec<Record> {
-        let mut records = vec![Record::ProposedPast { round: self.past }];
-        records.extend(self.lost.then_some(Record::Lost));
+        let mut records = vec![match self.lost {
+            true => Record::Lost,
+            false => Record::ProposedPast { round: self.past },
+        }];
         records.extend(self.votes.split_off(&height.next()).into_iter().map(
             |(height, header_hash)| Record::Vote {
                 height,
@@ -76,5 +78,21 @@ impl Carried {
             },
         ));
         records
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loss_outlasts_a_log_that_is_cut_anywhere() {
+        let mut carried = Carried::new(ValidatorIndex(0));
+        carried.note(&Logged::ProposedPast { round: Round(7) });
+        carried.note(&Logged::Lost);
+        for record in carried.clone().records(Height(3)) {
+            carried.note(&Logged::decode(record.kind(), record.payload()).unwrap());
+            assert!(carried.lost, "after {record:?}");
+        }
     }
 }

@@ -51,6 +51,13 @@ pub enum Input {
         /// Rounds and shares, not verified.
         shares: Vec<(Round, Signature)>,
     },
+    /// The answer to [`Effect::FetchInventory`].
+    Inventory {
+        /// Who says that it holds them.
+        from: ValidatorIndex,
+        /// The blocks; nothing about them was checked.
+        blocks: Vec<BlockRef>,
+    },
     /// The answer to [`Job::Review`].
     Reviewed(Vec<Deceit>),
     /// The answer to [`Job::SignShare`].
@@ -109,6 +116,13 @@ pub enum Effect {
         peer: ValidatorIndex,
         /// What for.
         blocks: Vec<BlockRef>,
+    },
+    /// Ask `peer` which blocks its log has; answer with [`Input::Inventory`].
+    FetchInventory {
+        /// Whom to ask.
+        peer: ValidatorIndex,
+        /// The lowest after this one are wanted.
+        after: BlockRef,
     },
     /// Ask `peer` for its coin shares of these rounds; answer with [`Input::CoinShares`].
     FetchCoinShares {

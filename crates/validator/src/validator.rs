@@ -286,6 +286,10 @@ impl Validator {
                 self.review.take(verdicts.len());
                 self.finality.verdicts(verdicts, out);
             }
+            Input::Inventory { from, blocks } => {
+                let input = quorate_consensus::Input::Inventory { from, blocks };
+                self.agree(now, input, out);
+            }
             Input::CoinShares { from, shares } => {
                 let input = quorate_consensus::Input::CoinShares { from, shares };
                 self.agree(now, input, out);
@@ -475,6 +479,9 @@ impl Validator {
                         self.finality.join(out);
                     }
                 }
+                quorate_consensus::Effect::FetchInventory { peer, after } => {
+                    out.push(Effect::FetchInventory { peer, after });
+                }
                 quorate_consensus::Effect::FetchCoinShares { peer: me, rounds }
                     if me == self.me =>
                 {
@@ -527,14 +534,13 @@ impl Validator {
         if round >= checkpoint.gc_round && round > Round(0) {
             out.push(persist(Record::Doubtful { round }));
         }
-        // Nothing is proposed below the first undecided slot anyway.
         let round = self.consensus.proposed_past();
-        if round >= checkpoint.slot_round {
-            out.push(persist(Record::ProposedPast { round }));
-        }
-        // Last, since a bound ends what was lost before it.
         if self.guard.is_lost() && !self.guard.is_open() {
+            // No bound: it would end the loss if the log were cut behind it. The one that ends it covers all that was sent.
             out.push(persist(Record::Lost));
+        } else if round >= checkpoint.slot_round {
+            // Nothing is proposed below the first undecided slot anyway.
+            out.push(persist(Record::ProposedPast { round }));
         }
     }
 

@@ -254,6 +254,7 @@ impl Net<'_> {
                             .extend(held.map(|block| (at, Input::Block { from: peer, block })));
                     }
                 }
+                Effect::FetchInventory { .. } => {}
                 Effect::FetchCoinShares { peer, rounds } => {
                     let status = self.members[peer.position()].validator.status();
                     let told = rounds.into_iter();

@@ -152,6 +152,7 @@ impl Driven {
                 Effect::Deceived { of } => panic!("liars agree on {of}"),
                 Effect::SendShare(_)
                 | Effect::Fetch { .. }
+                | Effect::FetchInventory { .. }
                 | Effect::FetchCoinShares { .. }
                 | Effect::SendRandomShares(_)
                 | Effect::Random { .. }

@@ -178,15 +178,15 @@ fn erase(path: &Path, json: bool) -> Result<(), Failure> {
         already,
     };
     output::print(json, &shown, |shown| {
-        let word = if shown.already {
-            "was destroyed before"
-        } else {
-            "is destroyed"
-        };
-        format!(
-            "the sealing key of {} {word}: nobody can open it any more\n",
-            shown.erased
-        )
+        let path = &shown.erased;
+        match shown.already {
+            true => format!(
+                "no sealing key lies beside {path}: it was destroyed before, unless this is a copy of the key store\n"
+            ),
+            false => {
+                format!("the sealing key of {path} is destroyed: nobody can open it any more\n")
+            }
+        }
     })?;
     Ok(())
 }

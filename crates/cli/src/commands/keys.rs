@@ -70,7 +70,7 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
     output::print(json, &shown, |shown| {
         let mut text = output::list([
             ("file", shown.file.clone()),
-            ("kind", shown.kind.to_owned()),
+            ("kind", public.kind().to_string()),
             ("public key", shown.public_key.clone()),
         ]);
         if let Some(account) = &shown.account {

@@ -6,7 +6,7 @@ use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_crypto::ShareSecret;
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_node::share;
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_types::{Epoch, Round};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_ledger::StateChunk;
 use quorate_node::api::{
     ConsensusApi, FinalityItem, PeerSource, Standing, SyncApi, SyncSource, ViewError,
@@ -104,6 +104,10 @@ impl PeerSource for Liar {
     }
 
     async fn fetch(&self, _: Vec<BlockRef>, _: usize) -> Result<Vec<Bytes>, ViewError> {
+        Ok(Vec::new())
+    }
+
+    async fn inventory(&self, _: BlockRef, _: usize) -> Result<Vec<BlockRef>, ViewError> {
         Ok(Vec::new())
     }
 

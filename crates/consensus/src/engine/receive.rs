@@ -31,6 +31,8 @@ impl Consensus {
             self.distances
                 .hear(reference.author, reference.round, self.now);
         }
+        let was_named =
+            matches!(source, Source::Peer(peer) if self.inventories.came(peer, &reference));
         if !self.wanted(source, &reference) {
             return;
         }
@@ -47,7 +49,8 @@ impl Consensus {
         if standing != Standing::First && !from_log && reference.author != self.me {
             self.suspects.catch(reference.author, self.now);
         }
-        if !from_log && (standing == Standing::LooseTwin || self.is_uncalled_for(&reference)) {
+        let is_loose = standing == Standing::LooseTwin || self.is_uncalled_for(&reference);
+        if is_loose && !from_log && !was_named {
             let kept = self.intake.keep_twin(block);
             self.counters.refused.twins_full += u64::from(!kept);
             return;

@@ -65,6 +65,7 @@ struct Node {
 enum Message {
     Input(Input),
     Request(ValidatorIndex, Vec<BlockRef>),
+    Inventory(ValidatorIndex, BlockRef),
 }
 
 struct Cluster {
@@ -154,6 +155,11 @@ impl Cluster {
         let (node, message) = self.queue.swap_remove(picked);
         match message {
             Message::Input(input) => self.hand_in(node, input),
+            Message::Inventory(peer, after) => {
+                let held = self.nodes[node].known.keys().copied();
+                let (from, blocks) = (index(node), held.filter(|block| *block > after).collect());
+                self.send(peer.position(), Input::Inventory { from, blocks });
+            }
             Message::Request(peer, blocks) => {
                 for block in blocks {
                     if let Some(block) = self.nodes[node].known.get(&block).cloned() {
@@ -194,6 +200,12 @@ impl Cluster {
                     if self.runs(peer.position()) {
                         let request = Message::Request(index(node), blocks);
                         self.queue.push((peer.position(), request));
+                    }
+                }
+                Effect::FetchInventory { peer, after } => {
+                    if self.runs(peer.position()) {
+                        let question = Message::Inventory(index(node), after);
+                        self.queue.push((peer.position(), question));
                     }
                 }
                 Effect::CombineCoin { round, shares } => {

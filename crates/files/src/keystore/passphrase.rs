@@ -17,6 +17,8 @@ pub const PASSPHRASE_CREDENTIAL: &str = "quorate-passphrase";
 
 /// Longest passphrase file, in bytes.
 const PASSPHRASE_BYTES_MAX: u64 = 4096;
+/// Random bytes in a passphrase that is drawn.
+const DRAWN_BYTES: usize = 24;
 
 /// A passphrase in the form of EIP-2335: NFKD, without control characters. Erased on drop; it cannot be printed.
 pub struct Passphrase {
@@ -70,12 +72,19 @@ impl Passphrase {
     /// # Errors
     /// [`KeystoreError::Write`].
     pub fn create(path: &Path, rng: &mut impl CryptoRng) -> Result<Self, KeystoreError> {
-        let mut drawn = Zeroizing::new([0; 24]);
+        let mut drawn = Zeroizing::new([0; DRAWN_BYTES]);
         rng.fill_bytes(&mut *drawn);
-        let mut line = Zeroizing::new(hex::encode(*drawn));
-        line.push('\n');
-        write_file(path, line.as_bytes(), Audience::Owner, Existing::Keep)?;
-        Ok(Self::new(line.trim_end()))
+        let mut line = Zeroizing::new([b'\n'; 2 * DRAWN_BYTES + 1]);
+        let digits = Zeroizing::new(hex::encode(&drawn[..]));
+        line[..digits.len()].copy_from_slice(digits.as_bytes());
+        write_file(path, &*line, Audience::Owner, Existing::Keep)?;
+        Self::parse(&*line, path)
+    }
+
+    /// Whether these are the bytes of a file as [`Passphrase::create`] writes them.
+    pub(super) fn is_drawn(bytes: &[u8]) -> bool {
+        let digits = bytes.strip_suffix(b"\n").unwrap_or_default();
+        digits.len() == 2 * DRAWN_BYTES && digits.iter().all(u8::is_ascii_hexdigit)
     }
 
     /// The first of these that there is: the first line of the `configured` file; of the file that the environment

@@ -1,9 +1,11 @@
 //! Sealing keys: small files whose destruction makes key stores useless, wherever copies of them are.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use rand_core::CryptoRng;
@@ -13,7 +15,7 @@ use super::cipher::ScryptCost;
 use super::document::uuid_text;
 use super::error::KeystoreError;
 use super::passphrase::Passphrase;
-use super::secret_file::read_secret_file;
+use super::secret_file::{read_secret_file, read_with_mode};
 use super::{Keystore, PublicKey};
 use crate::plain::{Audience, Existing, WriteError, write_file};
 
@@ -60,6 +62,15 @@ impl SealingKey {
             sealing: sealing.clone(),
         })?;
         Ok(Self(*key))
+    }
+
+    /// Whether these are the bytes of a sealing file.
+    pub(super) fn is_in(bytes: &[u8]) -> bool {
+        let fits = |(place, byte): (usize, &u8)| match place {
+            8 | 13 | 18 | 23 => *byte == b'-',
+            _ => byte.is_ascii_hexdigit(),
+        };
+        bytes.len() == FILE_BYTES && bytes[..UUID_BYTES].iter().enumerate().all(fits)
     }
 
     fn write_new(&self, path: &Path, uuid: [u8; 16]) -> Result<(), WriteError> {
@@ -147,24 +158,17 @@ fn seal(
 /// # Errors
 /// [`KeystoreError::NotErasable`]; else whatever the disk reports: the secret may then still exist.
 pub fn erase(path: &Path) -> Result<bool, KeystoreError> {
-    let keystore = Keystore::read(path)?;
-    let name = keystore
-        .document
-        .sealing()
-        .ok_or_else(|| KeystoreError::NotErasable {
-            path: path.to_owned(),
-        })?;
-    // A rotation that was interrupted may have left another sealing key.
-    let mut files = siblings(path)?;
-    let named = path.with_file_name(name);
-    if !files.contains(&named) && named.exists() {
-        files.push(named);
+    let keystore = Keystore::inspect(path)?;
+    if !keystore.is_erasable() {
+        let path = path.to_owned();
+        return Err(KeystoreError::NotErasable { path });
     }
-    for file in &files {
-        destroy(file).map_err(|source| failed(file, source))?;
+    let mut any = destroy_all(path, &keystore, None)?;
+    if path.is_symlink() {
+        let real = fs::canonicalize(path).map_err(|source| failed(path, source))?;
+        any |= destroy_all(&real, &keystore, None)?;
     }
-    sync_directory(path)?;
-    Ok(!files.is_empty())
+    Ok(any)
 }
 
 /// Puts another passphrase on a key store. Whatever happens, the file is whole and opens with one of the two. An erasable
@@ -193,38 +197,86 @@ pub fn rotate(
         }
         return Err(error.into());
     }
-    for old in siblings(path)?.iter().filter(|file| **file != sealing) {
-        destroy(old).map_err(|source| failed(old, source))?;
-    }
-    sync_directory(path)
+    destroy_all(path, &keystore, Some(&sealing)).map(drop)
 }
 
-/// All sealing files of a key store: the one in use, and what interrupted rotations left.
-fn siblings(path: &Path) -> Result<Vec<PathBuf>, KeystoreError> {
+/// Destroys the sealing files of a key store `but` one: that which it names, and what interrupted rotations left under its own name.
+/// What the store of another key names is spared: that one had this name once. Returns whether there was any.
+fn destroy_all(
+    path: &Path,
+    keystore: &Keystore,
+    but: Option<&Path>,
+) -> Result<bool, KeystoreError> {
     let directory = directory(path);
-    let mut prefix = path.file_name().unwrap_or_default().to_owned();
-    prefix.push(".");
-    let of_this = |name: &OsStr| {
-        let middle = name
-            .as_bytes()
-            .strip_prefix(prefix.as_bytes())
-            .and_then(|rest| rest.strip_suffix(SEALING_SUFFIX.as_bytes()));
-        middle.is_some_and(|middle| middle.len() == 8 && middle.iter().all(u8::is_ascii_hexdigit))
-    };
-    let mut found = Vec::new();
-    for entry in fs::read_dir(directory).map_err(|source| failed(directory, source))? {
-        let entry = entry.map_err(|source| failed(directory, source))?;
-        if of_this(&entry.file_name()) {
-            found.push(path.with_file_name(entry.file_name()));
+    let names = fs::read_dir(directory).and_then(|entries| {
+        let names = entries.map(|entry| Ok(entry?.file_name()));
+        names.collect::<io::Result<Vec<_>>>()
+    });
+    let names = names.map_err(|source| failed(directory, source))?;
+    let left = names.iter().filter(|name| is_named_after(name, path));
+    let mut files: BTreeSet<_> = left.map(|name| path.with_file_name(name)).collect();
+    files.extend(named(path, keystore)?);
+    for other in names.iter().map(|name| path.with_file_name(name)) {
+        // A pipe would be waited for.
+        if other.is_file()
+            && let Ok(other) = Keystore::inspect(&other)
+            && let Some(name) = other.document.sealing()
+            && other.public != keystore.public
+            && keystore.document.sealing() != Some(name)
+        {
+            files.remove(&path.with_file_name(name));
         }
     }
-    Ok(found)
+    files.retain(|file| Some(file.as_path()) != but);
+    for file in &files {
+        destroy(file).map_err(|source| failed(file, source))?;
+    }
+    sync_directory(path)?;
+    Ok(!files.is_empty())
+}
+
+/// The sealing file that a key store names, if it is there. The store may have been edited: no other file is taken for one.
+fn named(path: &Path, keystore: &Keystore) -> Result<Option<PathBuf>, KeystoreError> {
+    let Some(name) = keystore.document.sealing() else {
+        return Ok(None);
+    };
+    let sealing = path.with_file_name(name);
+    if !sealing.exists() {
+        return Ok(None);
+    }
+    let is_own = || {
+        let read = read_with_mode(&sealing, FILE_BYTES as u64);
+        read.is_ok_and(|(bytes, _)| {
+            bytes.starts_with(keystore.document.uuid().as_bytes()) && SealingKey::is_in(&bytes)
+        })
+    };
+    if name.contains('/') || !(name.ends_with(SEALING_SUFFIX) || is_own()) {
+        let path = path.to_owned();
+        return Err(KeystoreError::ForeignSealing { path, sealing });
+    }
+    Ok(Some(sealing))
+}
+
+/// Whether [`seal`] may have given this name to a sealing file of the key store `path`.
+fn is_named_after(name: &OsStr, path: &Path) -> bool {
+    let middle = name
+        .as_bytes()
+        .strip_prefix(path.file_name().unwrap_or_default().as_bytes())
+        .and_then(|rest| rest.strip_prefix(b"."))
+        .and_then(|rest| rest.strip_suffix(SEALING_SUFFIX.as_bytes()));
+    middle.is_some_and(|middle| middle.len() == 8 && middle.iter().all(u8::is_ascii_hexdigit))
 }
 
 /// Overwrites in place, syncs, and removes. Until the name is gone the file is blank, and blank files open nothing.
 fn destroy(file: &Path) -> io::Result<()> {
-    let mut open = match OpenOptions::new().write(true).open(file) {
+    let for_writing = || OpenOptions::new().write(true).open(file);
+    let mut open = match for_writing() {
         Ok(open) => open,
+        // Its owner may have made it read-only.
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+            fs::set_permissions(file, fs::Permissions::from_mode(0o600)).map_err(|_| error)?;
+            for_writing()?
+        }
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(error),
     };

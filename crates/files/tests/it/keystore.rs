@@ -9,8 +9,9 @@ use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_files::WriteError;
 use quorate_files::config::Config;
 use quorate_files::keystore::{
-    KeyKind, Keystore, KeystoreError, MalformedKeystore, Passphrase, PublicKey, ScryptCost, Secrets,
+    KeyKind, Keystore, KeystoreError, MalformedKeystore, Passphrase, PublicKey, ScryptCost,
 };
+use quorate_files::secrets::Secrets;
 use tempfile::TempDir;
 
 struct World {
@@ -454,6 +455,69 @@ mod erasable {
         assert_eq!(world.sealing(), [] as [PathBuf; 0]);
         std::fs::write(&path, &old.0).unwrap();
         assert!(matches!(error(&path), KeystoreError::Erased { .. }));
+    }
+
+    #[test]
+    fn a_key_store_that_was_moved_aside_keeps_its_sealing_key_until_its_own_turn() {
+        let (new, cost) = (Passphrase::new("battery staple"), ScryptCost::DEVNET);
+        let mut world = World::new();
+        let (_, path) = world.encryption();
+        let (first, backup) = (world.path("first.json"), world.path("backup.json"));
+        std::fs::rename(&path, &first).unwrap();
+        std::fs::copy(&first, &backup).unwrap();
+        world.encryption();
+        rotate(&path, &passphrase(), &new, cost, &mut world.rng).unwrap();
+        assert!(erase(&path).unwrap());
+        assert!(open(&first, &passphrase()).is_ok());
+
+        rotate(&first, &passphrase(), &new, cost, &mut world.rng).unwrap();
+        assert!(matches!(error(&backup), KeystoreError::Erased { .. }));
+        assert!(open(&first, &new).is_ok());
+    }
+
+    #[test]
+    fn no_other_file_is_destroyed_for_being_named_as_a_sealing_key() {
+        let mut world = World::new();
+        let (_, identity) = world.identity();
+        let (_, path) = world.encryption();
+        let sealing = world.sealing().pop().unwrap();
+        let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
+        let text = std::fs::read_to_string(&path).unwrap();
+        for other in [name(&identity), identity.display().to_string()] {
+            std::fs::write(&path, text.replace(&name(&sealing), &other)).unwrap();
+            assert!(erase(&path).is_err());
+            assert!(Keystore::read(&identity).is_ok());
+        }
+    }
+
+    #[test]
+    fn a_key_store_is_erased_through_a_link_and_whatever_its_modes() {
+        let mut world = World::new();
+        let (_, path) = world.encryption();
+        let sealing = world.sealing().pop().unwrap();
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644)).unwrap();
+        std::fs::set_permissions(sealing, std::fs::Permissions::from_mode(0o400)).unwrap();
+        let elsewhere = tempfile::tempdir().unwrap();
+        let link = elsewhere.path().join("link.json");
+        std::os::unix::fs::symlink(&path, &link).unwrap();
+        assert!(erase(&link).unwrap());
+        assert_eq!(world.sealing(), [] as [PathBuf; 0]);
+    }
+
+    #[test]
+    fn what_opens_a_key_store_is_no_place_for_anything_else() {
+        let mut world = World::new();
+        world.encryption();
+        let (drawn, other) = (world.path("drawn"), world.path("other"));
+        Passphrase::create(&drawn, &mut world.rng).unwrap();
+        for path in [drawn, world.sealing().pop().unwrap()] {
+            let refused = Keystore::require_none(&path);
+            assert!(matches!(refused, Err(WriteError::Opener { .. })));
+        }
+        for length in [0, 49, 68] {
+            std::fs::write(&other, vec![b'a'; length]).unwrap();
+            Keystore::require_none(&other).unwrap();
+        }
     }
 
     #[test]

@@ -11,12 +11,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::Stream;
 use futures_util::stream::unfold;
-use quorate_consensus::COIN_SHARES_MAX;
+use quorate_consensus::{COIN_SHARES_MAX, INVENTORY_MAX};
 use quorate_rpc::peer::v1::consensus_service_server::{ConsensusService, ConsensusServiceServer};
 use quorate_rpc::peer::v1::envelope::Body;
 use quorate_rpc::peer::v1::{
     Envelope, FetchBlocksRequest, FetchBlocksResponse, FetchCoinSharesRequest,
-    FetchCoinSharesResponse, HelloRequest, HelloResponse, SubscribeRequest, SubscribeResponse,
+    FetchCoinSharesResponse, FetchInventoryRequest, FetchInventoryResponse, HelloRequest,
+    HelloResponse, SubscribeRequest, SubscribeResponse,
 };
 use quorate_rpc::{ConvertError, Fault, fixed_bytes};
 use quorate_types::{
@@ -251,6 +252,29 @@ impl<S: PeerSource> ConsensusService for ConsensusApi<S> {
         let bytes = blocks.iter().map(Bytes::len).sum();
         self.callers[peer.index.position()].allowance.spend(bytes);
         Ok(Response::new(FetchBlocksResponse { blocks }))
+    }
+
+    async fn fetch_inventory(
+        &self,
+        request: Request<FetchInventoryRequest>,
+    ) -> Result<Response<FetchInventoryResponse>, Status> {
+        let peer = caller(&request)?;
+        self.admit(peer, CALL_BYTES)?;
+        let after = request.into_inner().after;
+        let after = after.ok_or_else(|| Fault::invalid_field("after", "absent"))?;
+        let after = BlockRef::try_from(&after).map_err(Fault::from)?;
+        let held = self.source.inventory(after, INVENTORY_MAX).await;
+        let mut blocks = Vec::new();
+        for block in held.map_err(Fault::from)? {
+            block.encode(&mut blocks);
+        }
+        // Each is a row to read.
+        self.callers[peer.index.position()]
+            .allowance
+            .spend(8 * blocks.len());
+        Ok(Response::new(FetchInventoryResponse {
+            blocks: blocks.into(),
+        }))
     }
 
     async fn fetch_coin_shares(

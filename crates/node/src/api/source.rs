@@ -492,6 +492,13 @@ pub trait PeerSource: Send + Sync + 'static {
         bytes_max: usize,
     ) -> impl Future<Output = Result<Vec<Bytes>, ViewError>> + Send;
 
+    /// The lowest blocks after one that the log has, ascending and at most `count`.
+    fn inventory(
+        &self,
+        after: BlockRef,
+        count: usize,
+    ) -> impl Future<Output = Result<Vec<BlockRef>, ViewError>> + Send;
+
     /// The own coin share of each of `rounds`, in order; `None` where it may not be told yet.
     fn coin_shares(
         &self,

@@ -526,6 +526,13 @@ impl PeerSource for Service {
         Ok(found)
     }
 
+    async fn inventory(&self, after: BlockRef, count: usize) -> Result<Vec<BlockRef>, ViewError> {
+        self.read(Lane::Peers, move |shared| {
+            Ok(shared.blocks.inventory(&shared.tables, after, count)?)
+        })
+        .await
+    }
+
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {
         self.read(Lane::Peers, move |shared| {
             let status = shared.consensus_status();

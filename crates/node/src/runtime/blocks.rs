@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -220,6 +220,34 @@ impl BlockIndex {
         self.read(position)
     }
 
+    /// The lowest `count` blocks after one that the log has.
+    pub(crate) fn inventory(
+        &self,
+        tables: &Tables,
+        after: BlockRef,
+        count: usize,
+    ) -> Result<Vec<BlockRef>, NodeError> {
+        // First, for positions are taken from here only once they are in the tables.
+        let mut found: BTreeSet<BlockRef> = {
+            let recent = self
+                .recent
+                .read()
+                .expect("no thread panics while it holds the index");
+            let unwritten = recent
+                .positions
+                .range((Bound::Excluded(after), Bound::Unbounded));
+            unwritten.map(|(block, _)| *block).take(count).collect()
+        };
+        let start = block_key(&after);
+        let stored = tables.range(
+            BLOCKS,
+            (Bound::Excluded(&start[..]), Bound::Unbounded),
+            count,
+        )?;
+        found.extend(stored.iter().filter_map(|(key, _)| block_of_key(key)));
+        Ok(found.into_iter().take(count).collect())
+    }
+
     /// Own blocks from `from` on that are in memory, up to `bytes_max` but at least one if there is one; `None` if some
     /// of them are in the log alone.
     pub(crate) fn recent_own(&self, from: Round, bytes_max: usize) -> Option<Vec<(Round, Bytes)>> {
@@ -365,4 +393,14 @@ pub(crate) fn block_key(reference: &BlockRef) -> Vec<u8> {
     key.extend_from_slice(&reference.author.0.to_be_bytes());
     reference.id.encode(&mut key);
     key
+}
+
+fn block_of_key(key: &[u8]) -> Option<BlockRef> {
+    let (round, rest) = key.split_first_chunk()?;
+    let (author, id) = rest.split_first_chunk()?;
+    Some(BlockRef {
+        round: Round(u64::from_be_bytes(*round)),
+        author: ValidatorIndex(u16::from_be_bytes(*author)),
+        id: BlockId(id.try_into().ok()?),
+    })
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_crypto::{IdentitySecret, ShareSecret};
-use quorate_files::keystore::{Secrets, copy_share};
+use quorate_files::secrets::{Secrets, copy_share};
 use quorate_ledger::Snapshot;
 use quorate_ledger::duties::record::{Ceremony, Progress, Sitter};
 use quorate_ledger::duties::{

@@ -19,6 +19,8 @@ const FETCH_WAITING_MAX: usize = 1024;
 /// What the engine asks of a peer.
 pub(crate) enum Fetch {
     Blocks(Vec<BlockRef>),
+    /// Which blocks it holds after one.
+    Inventory(BlockRef),
     /// The peer's own, apart from its blocks.
     CoinShares(Vec<Round>),
     /// Signatures of the rounds of randomness that follow one.
@@ -32,6 +34,8 @@ struct Fetches {
     running: usize,
     /// Whether it is being asked for coin shares.
     coin_shares: bool,
+    /// Whether it is being asked what it holds.
+    inventory: bool,
 }
 
 /// What has ended, and at whom.
@@ -40,6 +44,7 @@ type Ended = (usize, Kind);
 /// What was asked for.
 enum Kind {
     Blocks,
+    Inventory,
     CoinShares,
     Randomness,
 }
@@ -93,6 +98,19 @@ pub(crate) async fn run(
                 };
                 let blocks = match fetch {
                     Fetch::Blocks(blocks) => blocks,
+                    Fetch::Inventory(after) => {
+                        // The engine asks again while it gets no further.
+                        if let Some(peer) = peers[index.position()].clone()
+                            && !queue.inventory
+                        {
+                            queue.inventory = true;
+                            running.spawn(async move {
+                                peer.fetch_inventory(after).await;
+                                (index.position(), Kind::Inventory)
+                            });
+                        }
+                        continue;
+                    }
                     Fetch::CoinShares(rounds) => {
                         // The engine asks again for what is still missing.
                         if let Some(peer) = peers[index.position()].clone()
@@ -127,6 +145,7 @@ pub(crate) async fn run(
                 let (position, kind) = ended.expect("a fetch panics nowhere, and none is aborted before the end");
                 match kind {
                     Kind::Blocks => queues[position].running -= 1,
+                    Kind::Inventory => queues[position].inventory = false,
                     Kind::CoinShares => queues[position].coin_shares = false,
                     Kind::Randomness => {}
                 }

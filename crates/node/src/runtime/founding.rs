@@ -9,7 +9,7 @@ use quorate_beacon::DrawnSeats;
 use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_files::address::check_reachable;
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_ledger::duties::Case;
 use quorate_ledger::duties::epochs::vouched;
 use quorate_ledger::duties::record::{Ceremony, Enrolments, Made, piece};

@@ -6,7 +6,7 @@ use std::path::Path;
 use quorate_crypto::IdentitySecret;
 use quorate_files::address::check_reachable;
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_ledger::duties::record::{Ceremony, Progress, Seat};
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::ledger::v1::{GetServiceInfoRequest, GetTermRequest};

@@ -1,8 +1,10 @@
-//! The streams that a validator reads from its peers, and the blocks it asks them for.
+//! The streams that a validator reads from its peers.
 //!
 //! Everything is decoded, bounded and verified here, before the core sees it. A stream is read no further than the core
 //! can take: blocks beyond the core's window make the reader wait (and HTTP/2 the sender), shares and certificates beyond
 //! it are left out and asked for again later.
+
+mod questions;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,14 +15,12 @@ use quorate_consensus::VerifiedBlock;
 use quorate_rpc::peer::v1::consensus_service_client::ConsensusServiceClient;
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_rpc::peer::v1::{
-    Envelope, FetchBlocksRequest, FetchCoinSharesRequest, GetRandomnessRequest,
-    GetSyncPointRequest, HelloRequest, HelloResponse, SubscribeRequest, SubscribeResponse,
-    envelope,
+    Envelope, GetSyncPointRequest, HelloRequest, HelloResponse, SubscribeRequest,
+    SubscribeResponse, envelope,
 };
 use quorate_sync::Point;
 use quorate_types::{
-    Block, BlockRef, Certificate, Decode, FinalityShare, Height, RandomRound, RandomShare, Round,
-    Signature, ValidatorIndex,
+    Block, Certificate, Decode, FinalityShare, Height, RandomShare, Round, ValidatorIndex,
 };
 use quorate_validator::{FINALITY_WINDOW, Greeting, Input};
 use tokio_util::sync::CancellationToken;
@@ -31,11 +31,9 @@ use super::error::NodeError;
 use super::inbox::{CoreStopped, Inbox};
 use super::rival::Word;
 use super::shared::{Shared, Window};
-use crate::api::RANDOM_ROUNDS_MAX;
 use crate::journey::{self, Step};
 use crate::metrics::PeerLabel;
 use crate::net::{Allowance, Traffic, peer_client};
-use crate::tasks;
 
 /// First pause before a broken stream is opened again; doubles up to [`RETRY_MOST`].
 const RETRY_FIRST: Duration = Duration::from_millis(50);
@@ -471,115 +469,6 @@ impl Peer {
             reading.left_out.get_or_insert(height);
         }
         beyond
-    }
-
-    /// Asks the peer for blocks and hands what comes to the core.
-    pub(crate) async fn fetch(mut self, blocks: Vec<BlockRef>) {
-        let request = FetchBlocksRequest {
-            blocks: blocks.iter().map(Into::into).collect(),
-        };
-        let answer = self.patience.wait(self.client.fetch_blocks(request)).await;
-        let Ok(Ok(answer)) = answer else {
-            tracing::debug!(peer = %self.index, count = blocks.len(), "fetch failed");
-            return;
-        };
-        let answer = answer.into_inner().blocks;
-        if answer.len() > blocks.len() {
-            self.refuse("unasked_block");
-            return;
-        }
-        for bytes in answer {
-            self.note_received(bytes.len());
-            let block = match verified(&self.shared, &bytes) {
-                Ok(block) if blocks.contains(&block.reference()) => block,
-                Ok(_) => {
-                    self.refuse("unasked_block");
-                    return;
-                }
-                Err(error) => {
-                    tracing::warn!(peer = %self.index, %error, "fetched block refused");
-                    self.refuse("fetched_block");
-                    return;
-                }
-            };
-            let from = self.index;
-            self.note_held(&block);
-            let input = Input::Block { from, block };
-            if self.inbox.send(input, bytes.len()).await.is_err() {
-                return;
-            }
-        }
-    }
-
-    /// Asks the peer for its coin shares and hands them to the core. Peers of older versions know no such call; others answer then.
-    pub(crate) async fn fetch_coin_shares(mut self, rounds: Vec<Round>) {
-        let request = FetchCoinSharesRequest {
-            rounds: rounds.iter().map(|round| round.0).collect(),
-        };
-        let call = self.client.fetch_coin_shares(request);
-        let Ok(Ok(answer)) = self.patience.wait(call).await else {
-            tracing::debug!(peer = %self.index, count = rounds.len(), "no coin shares");
-            return;
-        };
-        let told = answer.into_inner().shares;
-        let bytes = told.iter().map(Bytes::len).sum();
-        self.note_received(bytes);
-        let shares = told.iter().filter(|share| !share.is_empty()).count();
-        let read = rounds.into_iter().zip(&told).filter_map(|(round, share)| {
-            let share = <[u8; Signature::LENGTH]>::try_from(&share[..]).ok()?;
-            Some((round, Signature(share)))
-        });
-        let read: Vec<(Round, Signature)> = read.collect();
-        if read.len() < shares {
-            self.refuse("coin_share");
-            return;
-        }
-        let from = self.index;
-        let input = Input::CoinShares { from, shares: read };
-        let _ = self.inbox.send(input, bytes).await;
-    }
-
-    /// Asks the peer for the signatures of rounds of randomness that follow one, and keeps those that verify. Peers of older versions
-    /// know no such call; others answer then.
-    pub(crate) async fn fetch_randomness(mut self, above: RandomRound) {
-        let Some(randomness) = self.shared.randomness.clone() else {
-            return;
-        };
-        let request = GetRandomnessRequest {
-            above_round: above.0,
-        };
-        let call = self.sync.get_randomness(request);
-        let Ok(Ok(answer)) = self.patience.wait(call).await else {
-            tracing::debug!(peer = %self.index, %above, "no rounds of randomness");
-            return;
-        };
-        let bytes = answer.into_inner().signatures;
-        self.note_received(bytes.len());
-        let (signatures, rest) = bytes.as_chunks::<{ Signature::LENGTH }>();
-        if !rest.is_empty() || signatures.len() > RANDOM_ROUNDS_MAX {
-            self.refuse("random_signature");
-            return;
-        }
-        let signatures: Vec<Signature> = signatures.iter().copied().map(Signature).collect();
-        if signatures.is_empty() {
-            return;
-        }
-        let shared = Arc::clone(&self.shared);
-        let kept = tasks::blocking(move || {
-            if !randomness.verifies(above, &signatures) {
-                return Ok(None);
-            }
-            let written = shared.room.write(|| randomness.extend(above, &signatures));
-            written.map(Some)
-        });
-        match kept.await {
-            Ok(Ok(Some(known))) => {
-                let _ = self.inbox.send(Input::RandomFetched(known), 0).await;
-            }
-            Ok(Ok(None)) => self.refuse("random_signature"),
-            Ok(Err(error)) => self.shared.fail(error),
-            Err(_) => {}
-        }
     }
 
     /// For the block's author, should it ask one day what is held from it.

@@ -381,6 +381,9 @@ impl Shared {
                 Effect::Fetch { peer, blocks } => {
                     let _ = self.fetches.send((peer, Fetch::Blocks(blocks)));
                 }
+                Effect::FetchInventory { peer, after } => {
+                    let _ = self.fetches.send((peer, Fetch::Inventory(after)));
+                }
                 Effect::FetchCoinShares { peer, rounds } => {
                     let _ = self.fetches.send((peer, Fetch::CoinShares(rounds)));
                 }

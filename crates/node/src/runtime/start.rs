@@ -9,7 +9,7 @@ use std::sync::mpsc as std_mpsc;
 use std::time::Duration;
 
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_ledger::{Admission, AdmissionLimits};
 use quorate_store::disk::{AnyDisk, MemoryDisk, OsDisk};
 use quorate_sync::{Root, Trust};

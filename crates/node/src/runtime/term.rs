@@ -12,7 +12,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use quorate_consensus::Checkpoint;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_files::{Audience, Existing, write_file};
 use quorate_store::disk::AnyDisk;
 use quorate_store::tables::{Batch, Table, Tables};

@@ -68,6 +68,8 @@ messages! {
     crate::generated::quorate::peer::v1::FetchCoinSharesResponse,
     crate::generated::quorate::peer::v1::FetchDealingRequest,
     crate::generated::quorate::peer::v1::FetchDealingResponse,
+    crate::generated::quorate::peer::v1::FetchInventoryRequest,
+    crate::generated::quorate::peer::v1::FetchInventoryResponse,
     crate::generated::quorate::peer::v1::GetCertificatesRequest,
     crate::generated::quorate::peer::v1::GetCertificatesResponse,
     crate::generated::quorate::peer::v1::GetCommitsRequest,

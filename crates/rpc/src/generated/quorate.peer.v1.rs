@@ -414,6 +414,20 @@ pub struct FetchCoinSharesResponse {
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub shares: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
+/// Request of FetchInventory.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FetchInventoryRequest {
+    /// Blocks after this one are wanted, in the order of round, author and id. It need not exist.
+    #[prost(message, optional, tag = "1")]
+    pub after: ::core::option::Option<super::super::types::v1::BlockRef>,
+}
+/// Response of FetchInventory.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FetchInventoryResponse {
+    /// Canonical encodings of the references of the lowest 4,096 at most, 42 bytes each, one after the other, ascending.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub blocks: ::prost::bytes::Bytes,
+}
 /// Calls `ConsensusService`.
 pub mod consensus_service_client {
     use crate::client;
@@ -494,6 +508,22 @@ pub mod consensus_service_client {
                 request.into_request(),
             )
         }
+        /// Which blocks the callee's log has: for a caller whose rounds get no quorum.
+        pub fn fetch_inventory(
+            &mut self,
+            request: impl tonic::IntoRequest<super::FetchInventoryRequest>,
+        ) -> impl Future<
+            Output = Result<
+                tonic::Response<super::FetchInventoryResponse>,
+                tonic::Status,
+            >,
+        > {
+            client::unary(
+                &mut self.0,
+                "/quorate.peer.v1.ConsensusService/FetchInventory",
+                request.into_request(),
+            )
+        }
     }
 }
 /// Serves `ConsensusService`.
@@ -532,6 +562,11 @@ pub mod consensus_service_server {
             &self,
             request: tonic::Request<super::FetchCoinSharesRequest>,
         ) -> Result<tonic::Response<super::FetchCoinSharesResponse>, tonic::Status>;
+        /// Which blocks the callee's log has: for a caller whose rounds get no quorum.
+        async fn fetch_inventory(
+            &self,
+            request: tonic::Request<super::FetchInventoryRequest>,
+        ) -> Result<tonic::Response<super::FetchInventoryResponse>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct ConsensusServiceServer<T> {
@@ -598,6 +633,14 @@ pub mod consensus_service_server {
                     server::Method::new(|request| Box::pin(async move {
                         service
                             .fetch_coin_shares(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.peer.v1.ConsensusService/FetchInventory" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .fetch_inventory(server::read(request)?)
                             .await
                             .map(server::unary)
                     }))

@@ -3,6 +3,7 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
+use quorate_consensus::INVENTORY_MAX;
 use quorate_types::{
     Block, BlockRef, Certificate, FinalityShare, Height, Round, Signature, SortedMap,
     ValidatorIndex,
@@ -42,6 +43,14 @@ impl Process {
                     }
                 }
             }
+            Message::FetchInventory(after) => {
+                let held = self
+                    .positions
+                    .range((Bound::Excluded(after), Bound::Unbounded));
+                let blocks = held.map(|(block, _)| *block).take(INVENTORY_MAX).collect();
+                hub.send(self.me, from, Message::Inventory(blocks));
+            }
+            Message::Inventory(blocks) => self.step(Input::Inventory { from, blocks }, hub),
             Message::FetchCoinShares(rounds) => {
                 let shares = self.coin_shares(rounds, hub);
                 hub.send(self.me, from, Message::CoinShares(shares));

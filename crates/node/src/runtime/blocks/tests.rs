@@ -103,6 +103,16 @@ fn memory_is_bounded_and_every_block_is_found() {
     assert!(recent.lowest() > Round(20), "{}", recent.lowest());
     drop(recent);
     assert_eq!(streamed(&index, &tables), (1..=40).collect::<Vec<_>>());
+    for (after, count, first, last) in [
+        ((2, 3), 3, (3, 0), (3, 2)),
+        ((20, 1), 4, (20, 2), (21, 1)),
+        ((40, 1), 9, (40, 2), (40, 3)),
+    ] {
+        let reference = |(round, author)| block(round, author).reference();
+        let named = index.inventory(&tables, reference(after), count).unwrap();
+        assert_eq!(named.first(), Some(&reference(first)));
+        assert_eq!(named.last(), Some(&reference(last)));
+    }
     for (round, author) in [(1, 0), (3, 0), (30, 2), (40, 3)] {
         let block = block(round, author);
         let found = index.block(&tables, &block.reference()).unwrap();

@@ -1,3 +1,4 @@
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -82,6 +83,14 @@ fn who_has_left_keeps_what_it_has_enrolled_with_since() {
     assert!(!home.share.exists());
     let kept = keys.map(|key| home.kept.has_encryption(&key));
     assert_eq!(kept, [false, false, true, true]);
+}
+
+#[test]
+fn an_old_share_that_others_can_read_is_erased_too() {
+    let home = Home::new();
+    std::fs::set_permissions(&home.share, std::fs::Permissions::from_mode(0o644)).unwrap();
+    home.leave(ada(&committee(5)));
+    assert!(!home.share.exists());
 }
 
 #[test]

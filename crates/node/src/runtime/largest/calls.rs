@@ -124,6 +124,10 @@ impl PeerSource for Largest {
         Ok(found)
     }
 
+    async fn inventory(&self, after: BlockRef, count: usize) -> Result<Vec<BlockRef>, ViewError> {
+        Ok(vec![after; count])
+    }
+
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {
         Ok(vec![Some(Signature([255; 48])); rounds.len()])
     }

@@ -1,7 +1,7 @@
 //! Which committee sits, and where in it this validator does. The store is not open yet.
 
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_sync::Term;
 use quorate_types::{Committee, Genesis, ValidatorIndex};
 use quorate_validator::KeyError;

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_ledger::StateChunk;
 use quorate_rpc::peer::v1::GetTermRequest;
 use quorate_sync::{CommitRecord, Point, Term};

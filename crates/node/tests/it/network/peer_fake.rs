@@ -160,6 +160,10 @@ impl PeerSource for Fake {
     }
 
     /// As if it held blocks below round 100.
+    async fn inventory(&self, after: BlockRef, count: usize) -> Result<Vec<BlockRef>, ViewError> {
+        Ok(vec![after; count])
+    }
+
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {
         let share = |round: Round| (round < Round(100)).then_some(Signature([7; 48]));
         Ok(rounds.into_iter().map(share).collect())

@@ -6,7 +6,8 @@ use bytes::Bytes;
 use quorate_node::time::unix_millis;
 use quorate_rpc::peer::v1::envelope::Body;
 use quorate_rpc::peer::v1::{
-    FetchBlocksRequest, FetchCoinSharesRequest, HelloRequest, SubscribeRequest, SubscribeResponse,
+    FetchBlocksRequest, FetchCoinSharesRequest, FetchInventoryRequest, HelloRequest,
+    SubscribeRequest, SubscribeResponse,
 };
 use quorate_rpc::types::v1;
 use quorate_rpc::{ErrorReason, metadata_of, reason_of};
@@ -310,6 +311,23 @@ async fn fetches_are_checked_and_bounded() {
         Code::OutOfRange,
         "refused unread: {status:?}"
     );
+}
+
+#[tokio::test]
+async fn an_inventory_begins_after_a_block() {
+    let (_server, mut client) = pair().await;
+    let request = |after| FetchInventoryRequest { after };
+    let reference = |id: usize| v1::BlockRef {
+        round: 5,
+        author: Some(1),
+        id: vec![1; id].into(),
+    };
+    let told = client.fetch_inventory(request(Some(reference(32)))).await;
+    assert_eq!(told.unwrap().into_inner().blocks.len(), 4_096 * 42);
+    for after in [None, Some(reference(31))] {
+        let status = client.fetch_inventory(request(after)).await.unwrap_err();
+        assert_eq!(reason_of(&status), Some(ErrorReason::InvalidField));
+    }
 }
 
 #[tokio::test]

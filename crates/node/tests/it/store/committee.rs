@@ -12,7 +12,7 @@ use quorate_crypto::identity::IdentitySecret;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::{Config, Listen, Peer};
 use quorate_files::genesis_file;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_light::TrustedKey;
 use quorate_node::net::free_address;
 use quorate_node::{Node, NodeError, StartOptions};

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_node::database::{self, Directory};
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_store::disk::MemoryDisk;

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_store::disk::DiskError;
 use quorate_types::ValidatorIndex;

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
 use quorate_files::seat;
+use quorate_files::secrets::Secrets;
 use quorate_ledger::MADE_UP;
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_types::{

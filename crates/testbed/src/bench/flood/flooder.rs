@@ -8,7 +8,7 @@ use anyhow::{Context, anyhow};
 use quorate_console::failure::Failure;
 use quorate_console::tell;
 use quorate_files::config::Config;
-use quorate_files::keystore::Secrets;
+use quorate_files::secrets::Secrets;
 use quorate_node::api::{ConsensusApi, SyncApi};
 use quorate_node::net::{PeerTls, Traffic, peer_channel, peer_client, serve_peers};
 use quorate_rpc::peer::v1::consensus_service_client::ConsensusServiceClient;

@@ -156,6 +156,10 @@ impl PeerSource for Source {
         Ok(Vec::new())
     }
 
+    async fn inventory(&self, _: BlockRef, _: usize) -> Result<Vec<BlockRef>, ViewError> {
+        Ok(Vec::new())
+    }
+
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {
         Ok(vec![None; rounds.len()])
     }
