@@ -18,6 +18,7 @@ use quorate_types::{
 };
 
 use crate::accounts::Accounts;
+use crate::book::Book;
 use crate::bundle::{Anchor, Bundle};
 use crate::channel::{CertifiedRoots, ChannelHead, Finality, Inbox, Outbox, Said, outbox_tree};
 use crate::decider::Deciding;
@@ -26,7 +27,7 @@ use crate::limits::{BUNDLE_MESSAGES_MAX, CHANGES_MAX};
 use crate::message::{Body, Credit, fit_receipt};
 use crate::options::Options;
 use crate::participant::Participation;
-use crate::supply::{Book, Supply};
+use crate::supply::Supply;
 use crate::tracked::{Aside, Tracked};
 use crate::transaction::AtomicId;
 

@@ -89,6 +89,8 @@
 #![deny(clippy::float_arithmetic, clippy::as_conversions)]
 
 mod accounts;
+mod audit;
+mod book;
 mod bundle;
 mod channel;
 mod codec;
@@ -109,6 +111,7 @@ mod validity;
 mod verified;
 
 pub use accounts::{Accounts, AccountsError, MemoryAccounts};
+pub use audit::{AuditError, GlobalAsset, GlobalSupply, audit};
 pub use bundle::{Anchor, Bundle, BundleError, Opened};
 pub use channel::{CertifiedRoots, ChannelHead, Finality, TermError};
 pub use engine::{AtomicStatus, Crossing, Delivered, Sealed, StateError, Transfer};
@@ -121,7 +124,7 @@ pub use message::{
 #[cfg(any(test, feature = "mutants"))]
 pub use options::Mutation;
 pub use options::Options;
-pub use supply::{AssetSupply, AuditError, Flow, GlobalAsset, GlobalSupply, Supply, audit};
+pub use supply::{AssetSupply, Flow, Supply};
 pub use transaction::{
     AtomicId, AtomicTransaction, BEACON, Cancel, CreditLeg, DebitLeg, Network, Operation,
     Participant, Party, SignedAtomic,

@@ -16,9 +16,10 @@ use quorate_types::{
     Timestamp, ValidatorIndex,
 };
 
-use crate::job::{Candidate, CandidateVerdict, Job, Proof};
+use crate::job::Job;
 use crate::lag::UNCERTIFIED_HEIGHTS;
 use crate::step::Effect;
+use crate::verdict::{Candidate, CandidateVerdict, Proof};
 
 /// How far above the certified height shares and certificates of others are kept. Drivers stop reading a peer's finality
 /// stream beyond it; bounds memory to n entries a height.

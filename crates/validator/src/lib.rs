@@ -20,6 +20,7 @@
 //! `docs/spec/agreement.md`.
 #![forbid(unsafe_code)]
 
+mod bls;
 mod carried;
 mod cryptography;
 mod finality;
@@ -34,16 +35,17 @@ mod record;
 mod review;
 mod step;
 mod validator;
+mod verdict;
 
+pub use bls::{BlsCryptography, KeyError};
 pub use carried::Carried;
-pub use cryptography::{BlsCryptography, Cryptography, KeyError, ProposalError};
+pub use cryptography::{Cryptography, ProposalError};
 pub use finality::{FINALITY_WINDOW, FinalityStatus};
 pub use guard::Greeting;
-pub use job::{
-    Candidate, CandidateVerdict, CoinVerdict, Deceit, Job, Proof, Signed, Verdicts, Verification,
-};
+pub use job::{Job, Verdicts, Verification};
 pub use pool::{Pool, PoolFull, PoolLimits, Taken};
 pub use quorate_consensus::Proposal;
 pub use record::{Logged, LoggedError, Record};
 pub use step::{Effect, Input};
 pub use validator::{CHECKPOINT_HEIGHTS, Resume, Validator};
+pub use verdict::{Candidate, CandidateVerdict, CoinVerdict, Deceit, Proof, Signed};

@@ -14,8 +14,9 @@ use quorate_types::{
     RandomRound, RandomShare, Rounds, Signature, SortedMap, Timestamp, ValidatorIndex,
 };
 
-use crate::job::{CoinVerdict, Job};
+use crate::job::Job;
 use crate::step::{Effect, Input};
+use crate::verdict::CoinVerdict;
 
 /// Most rounds that are signed at one height: after a pause of the chain many are due at once.
 const ROUNDS_PER_HEIGHT: u64 = 32;

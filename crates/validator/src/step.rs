@@ -8,8 +8,9 @@ use quorate_types::{
 };
 
 use crate::guard::Greeting;
-use crate::job::{CandidateVerdict, CoinVerdict, Deceit, Job, Signed};
+use crate::job::Job;
 use crate::record::Record;
+use crate::verdict::{CandidateVerdict, CoinVerdict, Deceit, Signed};
 
 /// What happens to a validator.
 #[derive(Clone, Debug)]

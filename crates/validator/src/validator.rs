@@ -11,7 +11,7 @@ use quorate_types::{
 
 use crate::finality::{Finality, FinalityStatus};
 use crate::guard::Guard;
-use crate::job::{Deceit, Job, Signed};
+use crate::job::Job;
 use crate::lag::{self, Lag};
 use crate::own_blocks::OwnBlocks;
 use crate::post::Post;
@@ -19,6 +19,7 @@ use crate::randomness::Randomness;
 use crate::record::Record;
 use crate::review::Review;
 use crate::step::{Effect, Input, persist};
+use crate::verdict::{Deceit, Signed};
 
 /// How many heights lie between two checkpoints: what a restart replays at most, against a few kilobytes written for
 /// each checkpoint.

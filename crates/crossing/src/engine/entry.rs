@@ -8,12 +8,12 @@ use quorate_types::{
 };
 
 use super::credits::{Arrived, Place};
+use crate::book::Line;
 use crate::channel::{Inbox, Outbox, Terms};
 use crate::decider::{Deciding, Pending};
 use crate::limits::{CREDITS_MAX, LEGS_MAX, PARTICIPANTS_MAX, SHARDS_MAX};
 use crate::message::{Manner, Parcel};
 use crate::participant::Participation;
-use crate::supply::Line;
 use crate::transaction::{AtomicId, SignedAtomic};
 use crate::verified::Verified;
 

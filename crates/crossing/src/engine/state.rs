@@ -14,13 +14,13 @@ use quorate_types::{
 use super::Crossing;
 use super::credits::{Arrived, Place};
 use super::entry::{Entry, Key};
+use crate::book::{Book, Line};
 use crate::channel::{Inbox, Outbox};
 use crate::decider::Deciding;
 use crate::error::SetupError;
 use crate::message::{Outcome, Parcel};
 use crate::options::Options;
 use crate::participant::Participation;
-use crate::supply::{Book, Line};
 use crate::tracked::{Aside, Tracked};
 use crate::transaction::{AtomicId, BEACON};
 

@@ -6,12 +6,12 @@ use quorate_types::{AccountId, AssetId, Epoch, Height, ShardId};
 
 use super::Crossing;
 use crate::accounts::Accounts;
+use crate::book::Book;
 use crate::bundle::{Arrival, Opened};
 use crate::channel::{CertifiedRoots, ChannelHead, Finality};
 use crate::decider::Deciding;
 use crate::message::{Body, Outcome, Parcel};
 use crate::participant::Participation;
-use crate::supply::Book;
 use crate::transaction::{AtomicId, SignedAtomic};
 use crate::verified::Verified;
 

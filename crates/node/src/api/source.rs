@@ -1,27 +1,32 @@
 //! What the services need of the validator behind them.
 
+mod operator;
+mod peers;
+mod submit;
+
 use std::error::Error;
 use std::future::Future;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
+use quorate_ledger::Snapshot;
 use quorate_ledger::duties::record::{Ceremony, Progress};
-use quorate_ledger::{AccountOutlook, Snapshot};
 use quorate_rpc::Fault;
 use quorate_sync::Term;
 use quorate_types::{
-    AccountId, BlockRef, Certificate, ChainId, Epoch, EpochProof, Evidence, Execution,
-    FinalityShare, Header, Height, IdentityKey, MerkleProof, RandomRound, RandomShare, Receipt,
-    RejectCode, Round, RulesNumber, ShardId, Signature, Sitting, StateProof, ThresholdKey,
-    TransactionId, ValidatorIndex,
+    AccountId, Certificate, ChainId, Epoch, EpochProof, Execution, Header, Height, MerkleProof,
+    Receipt, Round, RulesNumber, ShardId, Sitting, StateProof, ThresholdKey, TransactionId,
 };
 use tokio::sync::watch;
 
 use super::randomness::RandomView;
 use super::settlement::MarketView;
 use crate::conviction::Conviction;
+
+pub use operator::{ConnectionState, NodeStatus, Operator, PeerView, StoreSizes};
+pub use peers::{FinalityItem, PeerSource, Standing};
+pub use submit::{Accepted, SubmitError, Submitter};
 
 /// When a client may try again after UNAVAILABLE.
 pub(super) const RETRY_NOT_READY: Duration = Duration::from_secs(1);
@@ -272,258 +277,11 @@ pub trait LedgerView: Send + Sync + 'static {
     }
 }
 
-/// Why a transaction was not taken.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SubmitError {
-    /// It is not admissible.
-    #[error("{0}")]
-    Rejected(RejectCode),
-    /// It is not admissible, and the code does not say all.
-    #[error("{code}: {why}")]
-    Refused {
-        /// The code that a receipt would have.
-        code: RejectCode,
-        /// What exactly is wrong.
-        why: String,
-    },
-    /// The pool is full.
-    #[error("the pool is full, retry after {retry:?}")]
-    PoolFull {
-        /// When there will be room, by estimate.
-        retry: Duration,
-    },
-    /// The node is recovering.
-    #[error("not ready")]
-    NotReady,
-    /// The node goes down.
-    #[error("shutting down")]
-    Stopped,
-}
-
-impl From<SubmitError> for Fault {
-    fn from(error: SubmitError) -> Self {
-        match error {
-            SubmitError::Rejected(code) => Self::rejected(code),
-            SubmitError::Refused { code, why } => Self::rejected_for(code, &why),
-            SubmitError::PoolFull { retry } => Self::pool_full(retry),
-            SubmitError::NotReady => Self::not_ready(RETRY_NOT_READY),
-            SubmitError::Stopped => Self::shutting_down(),
-        }
-    }
-}
-
-/// A transaction that waits, or was executed already.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Accepted {
-    /// Its id.
-    pub id: TransactionId,
-    /// On a chain that runs a market: where the accounts stand that it moves something of.
-    pub outlooks: Vec<AccountOutlook>,
-}
-
-impl From<TransactionId> for Accepted {
-    fn from(id: TransactionId) -> Self {
-        let outlooks = Vec::new();
-        Self { id, outlooks }
-    }
-}
-
-/// Admission to the pool.
-pub trait Submitter: Send + Sync + 'static {
-    /// Admits transactions in order and answers one result for each. Their lengths are within bounds, everything else
-    /// is to be checked. One that waits already or was executed already is answered with its id again.
-    fn submit(
-        &self,
-        transactions: Vec<Bytes>,
-    ) -> impl Future<Output = Vec<Result<Accepted, SubmitError>>> + Send;
-}
-
-/// State of the connection to a peer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ConnectionState {
-    /// Its stream is up.
-    Connected,
-    /// Being dialled.
-    Connecting,
-    /// Waiting before it is dialled again.
-    Disconnected,
-}
-
-/// How a peer is doing.
-#[derive(Clone, Debug)]
-pub struct PeerView {
-    /// Who it is.
-    pub index: ValidatorIndex,
-    /// Its identity key.
-    pub identity: IdentityKey,
-    /// Where it is dialled.
-    pub address: String,
-    /// The connection.
-    pub state: ConnectionState,
-    /// The highest round a block of it came for.
-    pub highest_round: Round,
-    /// Time since anything came from it.
-    pub silent: Option<Duration>,
-    /// Why the last connection failed; empty if none did.
-    pub last_error: String,
-}
-
-/// Sizes on disk, in bytes and pieces.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct StoreSizes {
-    /// Bytes of the log.
-    pub log_bytes: u64,
-    /// Segments of the log.
-    pub log_segments: u64,
-    /// Bytes of the tables.
-    pub tables_bytes: u64,
-}
-
-/// How the validator is doing.
-#[derive(Clone, Debug)]
-pub struct NodeStatus {
-    /// Which member it is.
-    pub validator: ValidatorIndex,
-    /// Round of its last own block.
-    pub own_round: Round,
-    /// The highest round it holds a block of.
-    pub highest_round: Round,
-    /// The highest committed height.
-    pub committed: Height,
-    /// Transactions that wait.
-    pub pool_transactions: u64,
-    /// Bytes that wait.
-    pub pool_bytes: u64,
-    /// Transactions ordered since genesis.
-    pub transactions_total: u64,
-    /// The other members, ascending by index.
-    pub peers: Vec<PeerView>,
-    /// Sizes on disk.
-    pub store: StoreSizes,
-    /// Time since the start.
-    pub uptime: Duration,
-    /// Whether it is still recovering or catching up.
-    pub recovering: bool,
-    /// What keeps it from being ready; empty if nothing does.
-    pub waits_for: String,
-}
-
-/// What an operator may ask.
-pub trait Operator: Send + Sync + 'static {
-    /// How the validator is doing.
-    fn status(&self) -> impl Future<Output = Result<NodeStatus, ViewError>> + Send;
-
-    /// Evidence from the `from`th entry on, at most `count`.
-    fn evidence(
-        &self,
-        from: u64,
-        count: u32,
-    ) -> impl Future<Output = Result<Vec<Evidence>, ViewError>> + Send;
-
-    /// Starts a graceful stop and returns at once. Harmless when repeated.
-    fn shutdown(&self);
-}
-
-/// Where this validator stands, told to a peer that connects.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Standing {
-    /// The highest round of which a block of the caller is held here; 0 if none is.
-    pub caller_highest: Round,
-    /// Round of the last own block that was sent.
-    pub own_round: Round,
-    /// The highest certified height.
-    pub certified: Height,
-    /// The lowest height whose certificate is still kept.
-    pub lowest: Height,
-    /// The lowest round whose blocks are still kept; 1 if none was pruned.
-    pub lowest_round: Round,
-    /// The highest rules that the program knows.
-    pub rules: RulesNumber,
-}
-
-/// What finality has for one height.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum FinalityItem {
-    /// The height is certified.
-    Certificate(Box<Certificate>),
-    /// It is not; this is the own share.
-    Share(FinalityShare),
-}
-
-impl FinalityItem {
-    /// The height.
-    #[must_use]
-    pub const fn height(&self) -> Height {
-        match self {
-            Self::Certificate(certificate) => certificate.header.height,
-            Self::Share(share) => share.height,
-        }
-    }
-}
-
-/// What peers are due. Nothing may be answered here before what binds the validator to it is durable.
-pub trait PeerSource: Send + Sync + 'static {
-    /// Where this validator stands.
-    fn standing(
-        &self,
-        caller: ValidatorIndex,
-    ) -> impl Future<Output = Result<Standing, ViewError>> + Send;
-
-    /// Own blocks at rounds >= `from`, ascending, none left out in between: at most `bytes_max` bytes of them, but at least
-    /// one if there is any. [`ViewError::RoundPruned`] if blocks of round `from` are no longer kept.
-    fn own_blocks(
-        &self,
-        from: Round,
-        bytes_max: usize,
-    ) -> impl Future<Output = Result<Vec<(Round, Bytes)>, ViewError>> + Send;
-
-    /// Heights >= `from`, consecutive and at most `count`: the certificate of each certified one, the own share of each
-    /// above. [`ViewError::Pruned`] if the certificate of `from` is no longer kept.
-    fn finality(
-        &self,
-        from: Height,
-        count: u32,
-    ) -> impl Future<Output = Result<Vec<FinalityItem>, ViewError>> + Send;
-
-    /// Those of `blocks` that are held, in order, until `bytes_max` is passed.
-    fn fetch(
-        &self,
-        blocks: Vec<BlockRef>,
-        bytes_max: usize,
-    ) -> impl Future<Output = Result<Vec<Bytes>, ViewError>> + Send;
-
-    /// The lowest blocks after one that the log has, ascending and at most `count`.
-    fn inventory(
-        &self,
-        after: BlockRef,
-        count: usize,
-    ) -> impl Future<Output = Result<Vec<BlockRef>, ViewError>> + Send;
-
-    /// The own coin share of each of `rounds`, in order; `None` where it may not be told yet.
-    fn coin_shares(
-        &self,
-        rounds: Vec<Round>,
-    ) -> impl Future<Output = Result<Vec<Option<Signature>>, ViewError>> + Send;
-
-    /// Own shares of heights >= `from`, consecutive and at most `count`; also of some that were certified a moment ago, for peers that
-    /// collect shares of them.
-    fn own_shares(&self, _from: Height, _count: u32) -> Vec<FinalityShare> {
-        Vec::new()
-    }
-
-    /// Own shares for rounds of randomness above one, ascending, that have no signature yet.
-    fn random_shares(&self, _above: RandomRound) -> Vec<RandomShare> {
-        Vec::new()
-    }
-
-    /// Changes whenever [`PeerSource::own_blocks`], [`PeerSource::finality`] or [`PeerSource::random_shares`] has something new; the
-    /// value means nothing. Closed once the node stops.
-    fn changed(&self) -> watch::Receiver<u64>;
-}
-
 #[cfg(test)]
 pub(super) mod tests {
     use quorate_types::{BlockId, CommitteeHash, Hash32, HeaderHash};
+
+    use quorate_types::{Signature, ValidatorIndex};
 
     use super::*;
 

@@ -1,21 +1,18 @@
-//! The running validator as the gRPC services see it.
+//! The running validator as the gRPC services see it: clients here, each of the others in a file of its own.
 
-use std::ops::Range;
-use std::path::Path;
+mod operator;
+mod peers;
+mod sync;
+
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::time::Duration;
 
-use bytes::Bytes;
 use quorate_beacon::Report;
-use quorate_ledger::StateChunk;
+use quorate_ledger::duties;
 use quorate_ledger::duties::record::{Ceremony, Progress};
-use quorate_ledger::duties::{self, Pieces};
-use quorate_sync::{CommitRecord, Point, Term, Withdrawal};
+use quorate_sync::Term;
 use quorate_types::{
-    AccountId, BlockRef, Certificate, Consent, Epoch, EpochProof, Evidence, Execution,
-    FinalityShare, Hash32, Header, Height, MerkleProof, Outcome, RandomRound, RandomShare, Receipt,
-    Round, RulesNumber, Signature, Sitting, StateKey, Subtrees, TransactionId, ValidatorIndex,
+    AccountId, Certificate, Consent, Epoch, EpochProof, Execution, Header, Height, MerkleProof,
+    Outcome, Receipt, RulesNumber, Sitting, StateKey, Subtrees, TransactionId,
 };
 use tokio::sync::{Notify, watch};
 
@@ -23,12 +20,10 @@ use super::archive::withdrawals;
 use super::error::NodeError;
 use super::lanes::Lane;
 use super::market::MarketDoor;
-use super::readiness::Wait;
 use super::shared::Shared;
 use crate::api::{
-    AccountView, CertifiedState, ConnectionState, Facts, FinalityItem, Head, LedgerView,
-    MarketView, NodeStatus, Operator, OutcomeView, PeerSource, PeerView, RandomView, Standing,
-    StoreSizes, SyncSource, TransactionStatus, ViewError,
+    AccountView, CertifiedState, Facts, Head, LedgerView, MarketView, OutcomeView, RandomView,
+    TransactionStatus, ViewError,
 };
 use crate::conviction::Conviction;
 
@@ -344,322 +339,8 @@ fn kept_outcome(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus
     })))
 }
 
-impl Operator for Service {
-    async fn status(&self) -> Result<NodeStatus, ViewError> {
-        self.read(Lane::Own, |shared| Ok(status(shared))).await
-    }
-
-    async fn evidence(&self, from: u64, count: u32) -> Result<Vec<Evidence>, ViewError> {
-        let found = self
-            .shared
-            .evidence
-            .lock()
-            .expect("no thread panics while it holds the evidence");
-        let kept = found.kept();
-        let from = usize::try_from(from).unwrap_or(usize::MAX);
-        let count = usize::try_from(count).unwrap_or(usize::MAX);
-        Ok(kept.iter().skip(from).take(count).cloned().collect())
-    }
-
-    fn shutdown(&self) {
-        self.stop_requested.notify_one();
-    }
-}
-
-fn status(shared: &Shared) -> NodeStatus {
-    let consensus = {
-        let status = shared
-            .status
-            .lock()
-            .expect("no thread panics while it holds the status");
-        status.consensus
-    };
-    let (pool_transactions, pool_bytes) = {
-        let pool = shared
-            .pool
-            .lock()
-            .expect("no thread panics while it holds the pool");
-        (pool.len() as u64, pool.bytes() as u64)
-    };
-    let members = shared
-        .committee
-        .members()
-        .iter()
-        .zip(shared.committee.indices());
-    let peers = members
-        .filter(|(_, index)| *index != shared.me)
-        .map(|(member, index)| {
-            let up = shared.connected[index.position()].load(Ordering::Relaxed);
-            let last = shared.heard[index.position()].load(Ordering::Relaxed);
-            let silent =
-                (last > 0).then(|| Duration::from_micros(shared.now().0.saturating_sub(last)));
-            let errors = shared
-                .peer_errors
-                .lock()
-                .expect("no thread panics while it holds the errors");
-            PeerView {
-                index,
-                identity: member.identity,
-                address: shared.peer_addresses[index.position()].clone(),
-                state: if up {
-                    ConnectionState::Connected
-                } else {
-                    ConnectionState::Disconnected
-                },
-                highest_round: Round(shared.received[index.position()].load(Ordering::Relaxed)),
-                silent,
-                last_error: errors.get(&index).cloned().unwrap_or_default(),
-            }
-        });
-    let waits = shared.waits();
-    let (log_bytes, log_segments) =
-        directory_size(&shared.data_dir.join(super::store::LOG_DIRECTORY));
-    let tables = std::fs::metadata(shared.data_dir.join(super::store::TABLES_FILE));
-    NodeStatus {
-        validator: shared.me,
-        own_round: consensus.round,
-        highest_round: consensus.highest_round,
-        committed: consensus.committed_height,
-        pool_transactions,
-        pool_bytes,
-        transactions_total: shared.archive.transactions_total(),
-        peers: peers.collect(),
-        store: StoreSizes {
-            log_bytes,
-            log_segments,
-            tables_bytes: tables.map_or(0, |file| file.len()),
-        },
-        uptime: Duration::from_micros(shared.now().0),
-        recovering: matches!(waits, Some(Wait::Heights(_))),
-        waits_for: waits.map_or_else(String::new, |waits| waits.to_string()),
-    }
-}
-
-/// Bytes and number of the files in a directory.
-fn directory_size(directory: &Path) -> (u64, u64) {
-    let Ok(entries) = std::fs::read_dir(directory) else {
-        return (0, 0);
-    };
-    let sizes = entries.filter_map(|entry| entry.ok()?.metadata().ok());
-    sizes.fold((0, 0), |(bytes, files), file| {
-        (bytes + file.len(), files + 1)
-    })
-}
-
-impl PeerSource for Service {
-    async fn standing(&self, caller: ValidatorIndex) -> Result<Standing, ViewError> {
-        let held = self.shared.held.get(caller.position());
-        Ok(Standing {
-            caller_highest: Round(held.map_or(0, |round| round.load(Ordering::Relaxed))),
-            own_round: self.shared.own_round(),
-            certified: self.shared.archive.certified(),
-            lowest: self.shared.archive.lowest(),
-            lowest_round: self.shared.blocks.lowest_kept(),
-            rules: self.shared.known_rules,
-        })
-    }
-
-    async fn own_blocks(
-        &self,
-        from: Round,
-        bytes_max: usize,
-    ) -> Result<Vec<(Round, Bytes)>, ViewError> {
-        let found = match self.shared.blocks.recent_own(from, bytes_max) {
-            Some(found) => found,
-            None => {
-                self.read(Lane::Peers, move |shared| {
-                    Ok(shared.blocks.stored_own(&shared.tables, from, bytes_max)?)
-                })
-                .await?
-            }
-        };
-        // Looked at last: what was pruned while this was read is missing from what was found.
-        let lowest = self.shared.blocks.lowest_kept();
-        if from < lowest {
-            return Err(ViewError::RoundPruned { lowest });
-        }
-        self.count_sent(found.iter().map(|(_, bytes)| bytes.len()).sum());
-        Ok(found)
-    }
-
-    async fn finality(&self, from: Height, count: u32) -> Result<Vec<FinalityItem>, ViewError> {
-        let items: Vec<FinalityItem> = if from <= self.shared.archive.certified() {
-            let found = self.read(Lane::Peers, move |shared| certificates(shared, from, count));
-            let found = found.await?.into_iter();
-            found
-                .map(|certificate| FinalityItem::Certificate(Box::new(certificate)))
-                .collect()
-        } else {
-            let shares = self.own_shares(from, count).into_iter();
-            shares.map(FinalityItem::Share).collect()
-        };
-        let bytes = items.iter().map(|item| match item {
-            FinalityItem::Certificate(_) => Header::LENGTH + Signature::LENGTH,
-            FinalityItem::Share(_) => 88,
-        });
-        self.count_sent(bytes.sum());
-        Ok(items)
-    }
-
-    async fn fetch(
-        &self,
-        blocks: Vec<BlockRef>,
-        bytes_max: usize,
-    ) -> Result<Vec<Bytes>, ViewError> {
-        let found = self
-            .read(Lane::Peers, move |shared| {
-                let mut found = Vec::new();
-                let mut bytes = 0;
-                for reference in &blocks {
-                    if bytes >= bytes_max {
-                        break;
-                    }
-                    if let Some(block) = shared.blocks.block(&shared.tables, reference)? {
-                        bytes += block.len();
-                        found.push(block);
-                    }
-                }
-                Ok(found)
-            })
-            .await?;
-        self.count_sent(found.iter().map(Bytes::len).sum());
-        Ok(found)
-    }
-
-    async fn inventory(&self, after: BlockRef, count: usize) -> Result<Vec<BlockRef>, ViewError> {
-        self.read(Lane::Peers, move |shared| {
-            Ok(shared.blocks.inventory(&shared.tables, after, count)?)
-        })
-        .await
-    }
-
-    async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {
-        self.read(Lane::Peers, move |shared| {
-            let status = shared.consensus_status();
-            let share = |round| {
-                let may_tell = status.may_tell_coin_share(round);
-                may_tell.then(|| shared.cryptography.sign_coin(round))
-            };
-            Ok(rounds.into_iter().map(share).collect())
-        })
-        .await
-    }
-
-    fn own_shares(&self, from: Height, count: u32) -> Vec<FinalityShare> {
-        let shares = self
-            .shared
-            .shares
-            .lock()
-            .expect("no thread panics while it holds the shares");
-        let consecutive = (from.0..=u64::MAX).map_while(|height| shares.get(&Height(height)));
-        let count = usize::try_from(count).unwrap_or(usize::MAX);
-        consecutive.take(count).copied().collect()
-    }
-
-    fn random_shares(&self, above: RandomRound) -> Vec<RandomShare> {
-        let randomness = self.shared.randomness.as_ref();
-        randomness.map_or_else(Vec::new, |randomness| randomness.shares(above))
-    }
-
-    fn changed(&self) -> watch::Receiver<u64> {
-        self.shared.changed.subscribe()
-    }
-}
-
 impl Service {
     fn count_sent(&self, bytes: usize) {
         self.shared.metrics.peer_sent_bytes.inc_by(bytes as u64);
-    }
-}
-
-impl SyncSource for Service {
-    fn term(&self) -> Option<Term> {
-        self.shared.term.clone()
-    }
-
-    fn piece(&self, number: u32) -> Option<Arc<[u8]>> {
-        self.shared.archive.latest_snapshot().piece(number)
-    }
-
-    async fn randomness(
-        &self,
-        above: RandomRound,
-        count: usize,
-    ) -> Result<Vec<Signature>, ViewError> {
-        self.read(Lane::Joiners, move |shared| match &shared.randomness {
-            Some(randomness) => Ok(randomness.signatures(above, count)?),
-            None => Ok(Vec::new()),
-        })
-        .await
-    }
-
-    async fn withdrawals(
-        &self,
-        numbers: Range<u64>,
-        count: usize,
-    ) -> Result<Vec<Withdrawal>, ViewError> {
-        self.read(Lane::Joiners, move |shared| {
-            Ok(withdrawals::some(&shared.tables, &numbers, count)?)
-        })
-        .await
-    }
-
-    async fn point(&self, height: Option<Height>) -> Result<Option<Point>, ViewError> {
-        self.read(Lane::Peers, move |shared| {
-            let found = shared.points.find(height, shared.archive.certified());
-            let found = found.and_then(|height| Some((height, shared.points.snapshot(height)?)));
-            let point = found.map(|(height, state)| {
-                Ok(Point {
-                    certificate: certificate(shared, height)?,
-                    history: state.history().clone(),
-                })
-            });
-            point.transpose()
-        })
-        .await
-    }
-
-    fn keep_for(&self, member: ValidatorIndex, point: Height) {
-        let now = self.shared.now();
-        self.shared.points.keep_for(member, point, now);
-    }
-
-    async fn commits(
-        &self,
-        point: Height,
-        from: Height,
-        bytes_max: usize,
-    ) -> Result<Option<Vec<Arc<CommitRecord>>>, ViewError> {
-        Ok(self.shared.points.commits(point, from, bytes_max))
-    }
-
-    async fn chunk(
-        &self,
-        point: Height,
-        start: Hash32,
-        bytes_max: usize,
-    ) -> Result<Option<StateChunk>, ViewError> {
-        self.read(Lane::Joiners, move |shared| {
-            let snapshot = shared.points.snapshot(point);
-            Ok(snapshot.map(|snapshot| snapshot.chunk(&start, bytes_max)))
-        })
-        .await
-    }
-
-    async fn certificates_to(&self, to: Height, count: u32) -> Result<Vec<Certificate>, ViewError> {
-        let lowest = self.shared.archive.lowest();
-        let head = self.shared.archive.certified();
-        if to > head {
-            return Err(ViewError::NotReached { height: to, head });
-        }
-        if to < lowest {
-            return Err(ViewError::Pruned { lowest });
-        }
-        let from = to.0.saturating_sub(u64::from(count) - 1).max(lowest.0);
-        let count = u32::try_from(to.0 - from + 1).unwrap_or(count);
-        self.read(Lane::Joiners, move |shared| {
-            certificates(shared, Height(from), count)
-        })
-        .await
     }
 }

@@ -6,6 +6,7 @@
 
 mod evidence;
 mod export;
+mod format;
 mod import;
 mod prune;
 mod verify;
@@ -34,7 +35,8 @@ use super::error::NodeError;
 use super::store::Owner;
 
 pub use export::export;
-pub use import::{ExportedState, FileSummary, check_file, import, read_state};
+pub use format::FileSummary;
+pub use import::{ExportedState, check_file, import, read_state};
 pub use prune::{Freed, prune};
 pub use verify::{Check, Part, verify};
 

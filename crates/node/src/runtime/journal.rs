@@ -155,7 +155,7 @@ fn cut(wal: &mut Wal<AnyDisk>, shared: &Shared) -> Result<(), WalError> {
 /// Flushes once there is room for that, and for all other files as well: what is durable is signed or sent next. `false` if the node
 /// stopped meanwhile.
 fn flush(wal: &mut Wal<AnyDisk>, shared: &Shared) -> Result<bool, NodeError> {
-    shared.room.after_others();
+    shared.room.after_others(|| cut(wal, shared))?;
     let mut waits = false;
     let flushed = shared.room.write(|| {
         if std::mem::replace(&mut waits, true) {

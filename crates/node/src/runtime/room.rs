@@ -90,11 +90,18 @@ impl Room {
         }
     }
 
-    /// Waits until nobody else does.
-    pub(crate) fn after_others(&self) {
+    /// Waits until nobody else does, and meanwhile does what may `make_room` for them.
+    pub(crate) fn after_others<E: Passing>(
+        &self,
+        mut make_room: impl FnMut() -> Result<(), E>,
+    ) -> Result<(), E> {
         while self.is_short() && self.is_open() {
-            std::thread::sleep(RETRY);
+            match make_room() {
+                Err(error) if error.passing().is_none() => return Err(error),
+                _ => std::thread::sleep(RETRY),
+            }
         }
+        Ok(())
     }
 }
 
@@ -201,7 +208,9 @@ mod tests {
             std::thread::yield_now();
         }
         let other = Arc::clone(&room);
-        let other = std::thread::spawn(move || other.after_others());
+        let broken = room.after_others(|| Err(DiskError::Permission));
+        assert_eq!(broken, Err(DiskError::Permission), "it tries to make room");
+        let other = std::thread::spawn(move || other.after_others(full).unwrap());
         std::thread::sleep(RETRY * 2);
         assert!(!writer.is_finished() && !other.is_finished());
         room.close();

@@ -1,5 +1,6 @@
-//! What the threads of a validator share, and how effects are carried out.
+//! What the threads of a validator share.
 
+mod effects;
 mod latencies;
 mod work;
 
@@ -7,7 +8,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
@@ -19,8 +20,8 @@ use quorate_ledger::{Admission, SharedBeacon, SharedMarket};
 use quorate_store::tables::{Batch, Tables};
 use quorate_sync::{Term, Trust};
 use quorate_types::{
-    Certificate, Commit, Committee, Evidence, FinalityShare, Genesis, Header, Height, Round,
-    RulesNumber, SignedHead, SortedMap, SortedSet, Timestamp, ValidatorIndex,
+    Certificate, Committee, Evidence, FinalityShare, Genesis, Header, Height, Round, RulesNumber,
+    SignedHead, SortedMap, SortedSet, Timestamp, ValidatorIndex,
 };
 use quorate_validator::{Cryptography, Effect, Input, Pool, Record, Verification};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -39,7 +40,7 @@ use super::knowledge::Knowledge;
 use super::lanes::Lanes;
 use super::market::MarketDesk;
 use super::naming::Naming;
-use super::preparation::{Check, Preparation};
+use super::preparation::Preparation;
 use super::randomness::Randomness;
 use super::readiness::Vitals;
 use super::rival::Rival;
@@ -49,7 +50,6 @@ use super::waiting;
 use super::workers::Workers;
 use crate::api::Head;
 use crate::conviction::Conviction;
-use crate::journey::{self, Step};
 use crate::metrics::Metrics;
 
 /// Records that may wait for the log before the core waits for it.
@@ -348,127 +348,6 @@ impl Shared {
         let _ = self.core.send(input);
     }
 
-    /// Carries out effects, in order.
-    pub(crate) fn perform(self: &Arc<Self>, effects: impl IntoIterator<Item = Effect>) {
-        // Peers' streams are told once, so that what leaves together makes one message.
-        let mut leaves = false;
-        for effect in effects {
-            match effect {
-                Effect::Persist { record, then } => {
-                    let mut bytes = 0;
-                    if let Record::Block(block) = &record {
-                        self.prepare(block, Check::Together);
-                        bytes = block.bytes().len();
-                        let is_own = block.author() == self.me;
-                        let step = if is_own { Step::Kept } else { Step::Taken };
-                        journey::block(step, &block.reference());
-                    }
-                    let room = self.journal_room.take(bytes);
-                    let item = JournalItem::Record { record, then, room };
-                    let _ = self.journal.send(item);
-                }
-                Effect::SendBlock(block) => {
-                    journey::block(Step::Durable, &block.reference());
-                    self.own_round.fetch_max(block.round().0, Ordering::Relaxed);
-                    leaves = true;
-                }
-                Effect::SendShare(share) => {
-                    journey::height(Step::Voted, share.height, Round(0));
-                    self.publish_share(share);
-                    leaves = true;
-                    self.answer(Input::ShareSent(share));
-                }
-                Effect::Fetch { peer, blocks } => {
-                    let _ = self.fetches.send((peer, Fetch::Blocks(blocks)));
-                }
-                Effect::FetchInventory { peer, after } => {
-                    let _ = self.fetches.send((peer, Fetch::Inventory(after)));
-                }
-                Effect::FetchCoinShares { peer, rounds } => {
-                    let _ = self.fetches.send((peer, Fetch::CoinShares(rounds)));
-                }
-                Effect::SendRandomShares(shares) => {
-                    if let Some(randomness) = &self.randomness {
-                        randomness.publish(shares);
-                        self.wake_streams();
-                    }
-                }
-                Effect::Random { round, signature } => {
-                    if let Some(randomness) = &self.randomness {
-                        randomness.push(round, signature);
-                    }
-                }
-                Effect::FetchRandom { peer, above } => {
-                    let _ = self.fetches.send((peer, Fetch::Randomness(above)));
-                }
-                Effect::Compute(job) => self.compute(job),
-                Effect::Execute(commit) => {
-                    self.follow(&commit);
-                    let blocks = commit.blocks.iter();
-                    let bytes = blocks.map(|block| block.bytes().len()).sum();
-                    let room = self.execution_room.take(bytes);
-                    self.execute(ExecutionItem::Commit { commit, room });
-                }
-                Effect::Checkpoint(checkpoint) => {
-                    // A checkpoint rests on blocks that may not be durable yet, and on none that come later.
-                    let (done, durable) = sync_channel(1);
-                    let _ = self.journal.send(JournalItem::Barrier(done));
-                    self.execute(ExecutionItem::Checkpoint {
-                        checkpoint,
-                        durable,
-                    });
-                }
-                Effect::Certified(certificate) => {
-                    self.execute(ExecutionItem::Certified(certificate))
-                }
-                Effect::Reclaim {
-                    round,
-                    transactions,
-                } => {
-                    self.restore(transactions);
-                    self.backlog.give_back(self.land(round).weight);
-                    self.payload_waiting();
-                }
-                Effect::Evidence(evidence, heads) => self.keep_evidence(evidence, heads),
-                Effect::Amnesia { round } => self.tell_amnesia(round),
-                Effect::Diverged {
-                    height,
-                    own,
-                    certified,
-                } => {
-                    self.fail(NodeError::Diverged {
-                        height,
-                        own,
-                        certified,
-                    });
-                }
-                Effect::Deceived { of } => self.fail(NodeError::Deceived { of }),
-            }
-        }
-        if leaves {
-            self.wake_streams();
-        }
-    }
-
-    /// Tells which own blocks a commit has.
-    fn follow(&self, commit: &Commit) {
-        let own = commit.blocks.iter();
-        for block in own.filter(|block| block.author() == self.me) {
-            journey::block_before(Step::Ordered, block.round(), commit.height.0, 0);
-        }
-    }
-
-    /// Whoever misses one own block mostly misses many: people are told once.
-    fn tell_amnesia(&self, round: Round) {
-        if !self.amnesia_told.swap(true, Ordering::Relaxed) {
-            tracing::error!(
-                %round,
-                "a peer shows an own block that the log lacks: this store is older than the validator; it proposes nothing until \
-                 enough others have said what they hold"
-            );
-        }
-    }
-
     fn execute(&self, item: ExecutionItem) {
         let _ = self.execution.send(item);
     }
@@ -558,15 +437,6 @@ impl Shared {
     /// Tells the core that the pool holds something.
     pub(crate) fn payload_waiting(&self) {
         self.answer(Input::PayloadWaiting(true));
-    }
-
-    fn publish_share(&self, share: FinalityShare) {
-        let mut shares = self
-            .shares
-            .lock()
-            .expect("no thread panics while it holds the shares");
-        shares.insert(share.height, share);
-        self.voted.fetch_max(share.height.0, Ordering::Relaxed);
     }
 
     /// Peers may have the own block of `round`: it is durable.

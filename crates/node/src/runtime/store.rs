@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use quorate_store::disk::{AnyDisk, Disk, DiskError, OsDisk};
 use quorate_store::tables::{Batch, Patience, Table, Tables, TablesOptions};
-use quorate_store::wal::{Wal, WalOptions};
+use quorate_store::wal::{Position, Wal, WalOptions};
 use quorate_types::{Blake3, DomainTag, Execution, Genesis, IdentityKey};
 use quorate_validator::Logged;
 
+use super::blocks::BLOCKS;
 use super::error::NodeError;
 use super::pruning::Segments;
 use super::room::Room;
@@ -34,6 +35,8 @@ pub(crate) struct Store {
     pub(crate) tables: Arc<Tables>,
     pub(crate) wal: Wal<AnyDisk>,
     pub(crate) segments: Segments,
+    /// The log ends before a block that the tables know of: the disk has lost what it had confirmed.
+    pub(crate) is_cut_short: bool,
 }
 
 /// Whose store it is.
@@ -91,7 +94,9 @@ pub(crate) fn open(
     let mut options = WalOptions::new(id);
     options.segment_bytes = segment_bytes;
     let mut segments = Segments::default();
+    let mut end = None;
     let (wal, recovered) = Wal::open(disks.log, options, |record| {
+        end = Some(record.position);
         if let Some(round) = Logged::block_round(record.kind, record.payload) {
             segments.note(record.position, round);
         }
@@ -113,7 +118,15 @@ pub(crate) fn open(
             "readable records were among what was cut: the disk reordered an interrupted write, or damaged it"
         );
     }
+    let newest = tables.last(BLOCKS)?;
+    let is_cut_short = newest.and_then(|(_, position)| Position::from_bytes(&position)) > end;
+    if is_cut_short {
+        tracing::warn!(
+            "the log ends before a block that was in it: the validator goes on as after a lost disk"
+        );
+    }
     Ok(Store {
+        is_cut_short,
         tables: Arc::new(tables),
         wal,
         segments,

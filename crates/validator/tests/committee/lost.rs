@@ -58,6 +58,24 @@ fn a_lost_log_is_remembered_when_the_log_is_cut() {
     assert!(net.members[2].validator.may_propose());
 }
 
+/// It is lost again soon after a bound. A bound that came after that in the log would end the loss, if the log were cut there.
+#[test]
+fn who_is_lost_writes_no_old_bound_at_a_checkpoint() {
+    let (committee, keys) = committee();
+    let mut net = net(&committee, &keys);
+    let past = Record::ProposedPast {
+        round: Round(1_000_000),
+    };
+    net.members[3].log = [&past, &Record::Lost]
+        .map(|record| (record.kind(), record.payload()))
+        .into();
+    net.restart(3, &committee);
+    net.run_until(Height(CHECKPOINT_HEIGHTS + 5));
+    let written = &net.members[3].log[2..];
+    assert!(written.iter().any(|(kind, _)| *kind == Record::Lost.kind()));
+    assert!(written.iter().all(|(kind, _)| *kind != past.kind()));
+}
+
 /// The bound lies above all that the checkpoint rules out.
 #[test]
 fn a_bound_is_remembered_when_the_log_is_cut() {

@@ -1,20 +1,4 @@
-//! Headers, certificates and the state in one file that proves itself.
-//!
-//! All numbers are little-endian. The head has a fixed length, and so has every certificate; chunks of the state follow if the
-//! head names a height for it, and cover all of it:
-//!
-//! | bytes | |
-//! | --- | --- |
-//! | 8 | [`MAGIC`] |
-//! | 32 | chain id |
-//! | 8, 8 | the first and the last height |
-//! | 8 | the height of the state; 0 if there is none |
-//! | 4 and as many | in version 3, where committees have fresh keys: length and encodings of the beacon's words for them |
-//! | each [`CERTIFICATE_BYTES`] | header and signature of every height, ascending |
-//! | 4 and as many | length and encoding of each chunk of the state, in the order of key hashes |
-//! | 32 | BLAKE3 of everything before, under [`DomainTag::Export`] |
-//!
-//! The hash tells a damaged file early; trust comes from the signatures alone.
+//! Writes a store out into a file, as `format.rs` has it.
 
 use std::io::Write;
 use std::path::Path;
@@ -23,24 +7,15 @@ use quorate_files::{Audience, Existing, WriteError, write_file_with};
 use quorate_ledger::Ledger;
 use quorate_store::tables::Tables;
 use quorate_types::{
-    Blake3, Certificate, DomainTag, Encode, EpochProof, Hash32, Header, Height, Signature,
-    encode_list,
+    Blake3, Certificate, DomainTag, Encode, EpochProof, Hash32, Height, encode_list,
 };
 
 use super::super::archive::Archive;
 use super::super::archive::stored::{stored_below, stored_certificate};
 use super::super::store;
-use super::import::FileSummary;
+use super::format::{FileSummary, MAGIC, MAGIC_VOUCHED, after};
 use super::{Chain, DatabaseError, Directory, Fault, Progress};
 
-/// What every such file begins with; the last byte is the version.
-pub(super) const MAGIC: [u8; 8] = *b"QRTCHAI\x02";
-/// What those begin with that have the beacon's words.
-pub(super) const MAGIC_VOUCHED: [u8; 8] = *b"QRTCHAI\x03";
-/// Bytes before the first certificate.
-pub(super) const HEAD_BYTES: usize = 8 + 32 + 3 * 8;
-/// Bytes of one certificate.
-pub(super) const CERTIFICATE_BYTES: usize = Header::LENGTH + Signature::LENGTH;
 /// Bytes of state that a chunk has at most, unless a single entry is larger.
 const CHUNK_BYTES: usize = 256 * 1024;
 
@@ -160,19 +135,6 @@ fn state(ledger: &Ledger, out: &mut Sink<'_>) -> Result<u64, DatabaseError> {
         next = after(&chunk.range(&start).last);
     }
     Ok(entries)
-}
-
-/// The key hash after this one, unless it is the last.
-pub(super) fn after(hash: &Hash32) -> Option<Hash32> {
-    let mut bytes = hash.0;
-    for byte in bytes.iter_mut().rev() {
-        let (next, carry) = byte.overflowing_add(1);
-        *byte = next;
-        if !carry {
-            return Some(Hash32(bytes));
-        }
-    }
-    None
 }
 
 /// The file as it grows.

@@ -1,4 +1,4 @@
-//! Reading such a file back: to check it, or into a data directory without a store.
+//! Reading an exported file back: to check it, or into a data directory without a store.
 
 use std::fs::File;
 use std::io::{BufReader, Read};
@@ -17,7 +17,7 @@ use super::super::archive::history::put_completed;
 use super::super::archive::stored::{put_below, put_certificate};
 use super::super::error::NodeError;
 use super::super::store::{self, IDENTITY_FILE, LOG_DIRECTORY, TABLES_FILE};
-use super::export::{CERTIFICATE_BYTES, HEAD_BYTES, MAGIC, MAGIC_VOUCHED, after};
+use super::format::{CERTIFICATE_BYTES, FileSummary, HEAD_BYTES, MAGIC, MAGIC_VOUCHED, after};
 use super::{
     Chain, DatabaseError, Directory, Fault, Progress, WORDS_BYTES_MAX, Words, in_use,
     put_imported_words,
@@ -27,23 +27,6 @@ use super::{
 const CHUNK_BYTES_MAX: u32 = 64 << 20;
 /// How the name of the directory begins in which tables are made. The next import removes that of one that was killed.
 const UNFINISHED: &str = ".import-";
-
-/// What is in a file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FileSummary {
-    /// The first height.
-    pub from: Height,
-    /// The last height.
-    pub to: Height,
-    /// The height of the state, if it is there.
-    pub state_height: Option<Height>,
-    /// How many entries the state has.
-    pub state_entries: u64,
-    /// Bytes of the file.
-    pub bytes: u64,
-    /// The hash at its end.
-    pub hash: Hash32,
-}
 
 /// Verifies a file against a genesis, and needs nothing else.
 ///

@@ -72,7 +72,7 @@ impl Entry<'_> {
         let mut restored = Archive::restore(&opened.tables)?;
         let (tables, wal) = (&opened.tables, &mut opened.wal);
         // Whoever has run with this share, and not from this store, may have said what it does not know. So has a rival.
-        let mut told_lost = lost_disk || seat.had_rival;
+        let mut told_lost = lost_disk || seat.had_rival || opened.is_cut_short;
         // With a share that it has not run with it has proposed nothing.
         let is_used = how.marked && started::has_mark(&config.share_keystore);
         if is_used && term::inherits_loss(of, tables, wal, &restored)? {

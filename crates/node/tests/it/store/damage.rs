@@ -7,10 +7,11 @@ use quorate_files::config::Config;
 use quorate_node::{Node, NodeError};
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
+use quorate_validator::CHECKPOINT_HEIGHTS;
 use tempfile::TempDir;
 use tokio::sync::OnceCell;
 
-use super::committee::{Committee, copy_directory, stop_all, until_settled};
+use super::committee::{Committee, copy_directory, stop_all, until, until_settled};
 
 const LOG: &str = "log/0000000000000000.wal";
 
@@ -102,6 +103,31 @@ async fn a_damaged_log_is_refused_untouched_and_taken_when_restored() {
     assert!(offset <= middle as u64);
     store.change(LOG, |bytes| bytes[middle] ^= 1);
     store.starts().await;
+}
+
+/// What is left looks like a write that was interrupted. The tables know better.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_log_that_has_lost_its_end_counts_as_a_lost_disk() {
+    let committee = Committee::new(8);
+    let members = committee.start_all().await;
+    until("there is a checkpoint", || async {
+        members[0].certified().await > CHECKPOINT_HEIGHTS + 10
+    })
+    .await;
+    stop_all(members).await;
+    let waits_for = || async {
+        let config = committee.lone_config(0, committee.data_dir(0));
+        let node = Node::start(config, committee.secrets(0)).await.unwrap();
+        tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+        let waits_for = node.waits_for()();
+        node.shutdown().await.unwrap();
+        waits_for.unwrap()
+    };
+    assert_eq!(waits_for().await, "2 of 3 peers");
+    let log = committee.data_dir(0).join(LOG);
+    let bytes = std::fs::read(&log).unwrap();
+    std::fs::write(&log, &bytes[..bytes.len() * 2 / 3]).unwrap();
+    assert_eq!(waits_for().await, "3 of 3 peers");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -15,7 +15,7 @@ use quorate_rpc::reason_of;
 use quorate_sync::{CommitRecord, Point};
 use quorate_types::limits::{BLOCK_BYTES_MAX, PAYLOAD_BYTES_MAX, TRANSACTION_BYTES_MAX};
 use quorate_types::{
-    BlockId, BlockRef, Certificate, Hash32, Height, Round, Signature, ValidatorIndex,
+    Block, BlockId, BlockRef, Certificate, Hash32, Height, Round, Signature, ValidatorIndex,
 };
 use quorate_validator::{BlsCryptography, Cryptography, Proposal};
 use tokio::net::TcpListener;
@@ -30,6 +30,8 @@ const LIAR: ValidatorIndex = ValidatorIndex(3);
 /// A member with its real keys that streams what it likes, whatever it is asked for.
 struct Flooder {
     blocks: Vec<(Round, Bytes)>,
+    /// One that only its inventory tells of.
+    hidden: Option<Block>,
     changed: watch::Sender<u64>,
 }
 
@@ -50,12 +52,16 @@ impl PeerSource for Flooder {
         Ok(Vec::new())
     }
 
-    async fn fetch(&self, _: Vec<BlockRef>, _: usize) -> Result<Vec<Bytes>, ViewError> {
-        Ok(Vec::new())
+    async fn fetch(&self, wanted: Vec<BlockRef>, _: usize) -> Result<Vec<Bytes>, ViewError> {
+        let found = self
+            .hidden
+            .iter()
+            .filter(|block| wanted.contains(&block.reference()));
+        Ok(found.map(|block| block.bytes().clone()).collect())
     }
 
     async fn inventory(&self, _: BlockRef, _: usize) -> Result<Vec<BlockRef>, ViewError> {
-        Ok(Vec::new())
+        Ok(self.hidden.iter().map(Block::reference).collect())
     }
 
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {
@@ -126,6 +132,10 @@ fn invented(
 
 /// Serves as the liar at its address of the committee until the test ends.
 async fn flood(committee: &Committee, blocks: Vec<(Round, Bytes)>) {
+    serve(committee, blocks, None).await;
+}
+
+async fn serve(committee: &Committee, blocks: Vec<(Round, Bytes)>, hidden: Option<Block>) {
     let members = committee.genesis.committee().unwrap();
     let secrets = committee.secrets(LIAR.0);
     let tls = PeerTls::new(&members, LIAR, &secrets.identity).unwrap();
@@ -133,6 +143,7 @@ async fn flood(committee: &Committee, blocks: Vec<(Round, Bytes)>) {
     let listener = TcpListener::bind(address).await.unwrap();
     let source = Arc::new(Flooder {
         blocks,
+        hidden,
         changed: watch::Sender::new(0),
     });
     let consensus = ConsensusApi::new(source.clone(), &members, "0.0.0-test");
@@ -190,6 +201,21 @@ async fn large_blocks_without_parents_wait_in_bounded_room_and_far_rounds_wait_a
         .metric("quorate_blocks_refused{reason=\"too_far_ahead\"}")
         .await;
     assert_eq!(too_far, 0.0, "it was not taken from the stream");
+    seat.node.shutdown().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn who_gets_no_further_fetches_what_a_members_inventory_names() {
+    let committee = Committee::new(75);
+    let (_, hidden) = invented(&committee, 9..10, &[]).remove(0);
+    let streamed = invented(&committee, 5..6, &[]);
+    let both = f64::from(u32::try_from(streamed[0].1.len() + hidden.len()).unwrap());
+    serve(&committee, streamed, Some(Block::decode(hidden).unwrap())).await;
+    let seat = committee.start(0).await;
+    until("both blocks are here", || async {
+        seat.metric("quorate_waiting_bytes").await == both
+    })
+    .await;
     seat.node.shutdown().await.unwrap();
 }
 
