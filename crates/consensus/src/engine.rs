@@ -325,6 +325,12 @@ impl Consensus {
         self.dag.place(reference).is_some()
     }
 
+    /// Whether the checkpoint says that a block was output, which the log has not given back yet.
+    #[must_use]
+    pub fn was_output(&self, reference: &BlockRef) -> bool {
+        self.restored_output.contains(reference)
+    }
+
     /// The coin of a round at or above the garbage-collection round, if it is known.
     #[must_use]
     pub fn coin(&self, round: Round) -> Option<Signature> {

@@ -12,6 +12,30 @@ use crate::dag::lowest_at;
 /// Most blocks that one answer names: thirty-two rounds of the largest committee.
 pub const INVENTORY_MAX: usize = 4096;
 
+/// Which part of a member's inventory is wanted. The answer is the first [`INVENTORY_MAX`] of these blocks in the order of its log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct InventoryPart {
+    /// The lowest round.
+    pub lowest: Round,
+    /// The highest round.
+    pub highest: Round,
+    /// Only what the log has behind this block, if it has that.
+    pub after: Option<BlockRef>,
+}
+
+impl InventoryPart {
+    /// The answer of a log that has these blocks in these places.
+    pub fn of<P: Ord + Copy>(&self, log: impl Iterator<Item = (BlockRef, P)>) -> Vec<BlockRef> {
+        let mut log: Vec<_> = log.collect();
+        log.sort_by_key(|(_, place)| *place);
+        let after = log.iter().position(|(block, _)| Some(*block) == self.after);
+        let blocks = log.into_iter().skip(after.map_or(0, |after| after + 1));
+        let blocks = blocks.map(|(block, _)| block);
+        let wanted = blocks.filter(|block| (self.lowest..=self.highest).contains(&block.round));
+        wanted.take(INVENTORY_MAX).collect()
+    }
+}
+
 /// Whom to ask when, and how far each member's inventory has been gone through.
 #[derive(Debug)]
 pub(crate) struct Inventories {
@@ -26,12 +50,14 @@ pub(crate) struct Inventories {
 
 #[derive(Debug, Default)]
 struct Inventory {
-    /// The next question is for what comes after this block; with none, for all that is not forgotten here.
-    after: Option<BlockRef>,
+    /// Up to this block nothing was lacking while this validator stood at that round.
+    after: Option<(Round, BlockRef)>,
     /// Whether a question has no answer yet.
     is_open: bool,
     /// Its blocks that were asked for and have not come; at most [`INVENTORY_MAX`].
     asked: BTreeSet<BlockRef>,
+    /// Whether one of them may still be a twin.
+    may_twin: bool,
 }
 
 impl Inventories {
@@ -55,8 +81,7 @@ impl Inventories {
         &mut self,
         now: Timestamp,
         stands_at: Option<Round>,
-        gc_round: Round,
-    ) -> Option<(ValidatorIndex, BlockRef)> {
+    ) -> Option<(ValidatorIndex, Option<BlockRef>)> {
         let next = now.plus_micros(self.interval_micros);
         let Some((_, due)) = self
             .standing
@@ -75,51 +100,42 @@ impl Inventories {
         self.last = others.find(|member| *member != self.me)?;
         let inventory = &mut self.of[self.last.position()];
         inventory.is_open = true;
-        Some((self.last, inventory.start(gc_round)))
+        let after = inventory.after.filter(|(at, _)| Some(*at) == stands_at);
+        Some((self.last, after.map(|(_, block)| block)))
     }
 
-    /// A member answers: after which block that is of interest. `None` if it was not asked.
-    pub(crate) fn answer(&mut self, from: ValidatorIndex, gc_round: Round) -> Option<BlockRef> {
-        let inventory = self.of.get_mut(from.position())?;
-        std::mem::take(&mut inventory.is_open).then(|| inventory.start(gc_round))
+    /// A member answers: whether it was asked.
+    pub(crate) fn answer(&mut self, from: ValidatorIndex) -> bool {
+        let inventory = self.of.get_mut(from.position());
+        inventory.is_some_and(|inventory| std::mem::take(&mut inventory.is_open))
     }
 
-    /// Notes which blocks of an answer are asked for, ascending. Without any the next question is for what comes after `rest`.
-    ///
-    /// Else it is for what comes after the highest that has come, and after the first in any case: answers are cut off at some
-    /// size, and a block that cannot be taken must not stand in the way of those behind it.
-    pub(crate) fn ask_for(
-        &mut self,
-        peer: ValidatorIndex,
-        lacking: &[BlockRef],
-        rest: Option<BlockRef>,
-        gc_round: Round,
-    ) {
+    /// Nothing that an answer names is lacking: the next is to begin `after` a block, or anew.
+    pub(crate) fn pass(&mut self, peer: ValidatorIndex, after: Option<BlockRef>) {
+        let stands_at = self.standing.map(|(round, _)| round);
+        self.of[peer.position()].after = stands_at.zip(after);
+    }
+
+    /// Notes which blocks of an answer are asked for. The next question is the same, so that none of them is passed over.
+    pub(crate) fn ask_for(&mut self, peer: ValidatorIndex, lacking: &[BlockRef], gc_round: Round) {
         let inventory = &mut self.of[peer.position()];
-        inventory.after = lacking.first().copied().or(rest);
+        inventory.may_twin = true;
         inventory.asked = inventory.asked.split_off(&lowest_at(gc_round));
+        if inventory.asked.len() + lacking.len() > INVENTORY_MAX {
+            inventory.asked.clear();
+        }
         inventory.asked.extend(lacking);
-        while inventory.asked.len() > INVENTORY_MAX {
-            inventory.asked.pop_last();
-        }
     }
 
-    /// A member has sent a block: whether it was asked for that.
-    pub(crate) fn came(&mut self, from: ValidatorIndex, block: &BlockRef) -> bool {
-        let Some(inventory) = self.of.get_mut(from.position()) else {
-            return false;
-        };
-        let was_asked = inventory.asked.remove(block);
-        if was_asked && let Some(after) = &mut inventory.after {
-            *after = (*after).max(*block);
-        }
-        was_asked
-    }
-}
-
-impl Inventory {
-    fn start(&self, gc_round: Round) -> BlockRef {
-        let lowest = lowest_at(gc_round);
-        self.after.map_or(lowest, |after| after.max(lowest))
+    /// A member has sent a block: whether it is taken on that member's word.
+    pub(crate) fn came(
+        &mut self,
+        from: ValidatorIndex,
+        block: &BlockRef,
+        is_twin: impl FnOnce() -> bool,
+    ) -> bool {
+        self.of.get_mut(from.position()).is_some_and(|inventory| {
+            inventory.asked.remove(block) && (!is_twin() || std::mem::take(&mut inventory.may_twin))
+        })
     }
 }

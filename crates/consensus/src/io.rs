@@ -2,6 +2,7 @@
 
 use quorate_types::{BlockRef, Commit, Evidence, Round, Signature, SignedHead, ValidatorIndex};
 
+use crate::inventory::InventoryPart;
 use crate::patience::Shares;
 use crate::verify::VerifiedBlock;
 
@@ -102,16 +103,15 @@ pub enum Effect {
     Fetch {
         /// Whom to ask.
         peer: ValidatorIndex,
-        /// The blocks, ascending; at most [`crate::FetchOptions::refs_per_request_max`].
+        /// The blocks, the most urgent first; at most [`crate::FetchOptions::refs_per_request_max`].
         blocks: Vec<BlockRef>,
     },
-    /// Ask a peer which blocks its log has: the lowest [`INVENTORY_MAX`](crate::INVENTORY_MAX) after one, ascending. Answered by
-    /// [`Input::Inventory`], if at all.
+    /// Ask a peer which blocks its log has. Answered by [`Input::Inventory`], if at all.
     FetchInventory {
         /// Whom to ask.
         peer: ValidatorIndex,
-        /// No such block need exist.
-        after: BlockRef,
+        /// Which of them.
+        part: InventoryPart,
     },
     /// Combine these shares of a round's coin, one an author, and answer with [`Input::Coin`] or [`Input::CoinShort`].
     CombineCoin {

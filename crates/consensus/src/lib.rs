@@ -44,8 +44,8 @@
 //!   all blocks that wait for the answer, at first hand or not. Questions under way are bounded and each ends, the rate is above zero,
 //!   and B has finitely many ancestors.
 //! - B's author had forgotten X's round: some commit made it forget, and that rests on blocks which it held without X. They need not be
-//!   ancestors of any block. But whoever gets no further asks members what they hold (`inventory.rs`), and takes that from the lowest
-//!   on. So they come here, make the same commit, and X is forgotten here too.
+//!   ancestors of any block. But whoever gets no further asks members what they hold (`inventory.rs`), and takes that in the order
+//!   of their logs. So they come here, make the same commit, and X is forgotten here too.
 //!
 //! That also brings back what had to be given up for want of room, and what waits behind questions that have no answer.
 //!
@@ -99,7 +99,7 @@ mod verify;
 pub use checkpoint::Checkpoint;
 pub use coin::leaders;
 pub use engine::Consensus;
-pub use inventory::INVENTORY_MAX;
+pub use inventory::{INVENTORY_MAX, InventoryPart};
 pub use io::{Effect, Input, Proposal, Source};
 #[cfg(any(test, feature = "mutants"))]
 pub use options::Mutation;

@@ -1,4 +1,4 @@
-//! What a shard books of each asset, from which its [`Supply`] is made.
+//! What a shard books of each asset, from which its [`Supply`](crate::Supply) is made.
 
 use quorate_types::{AssetId, ShardId, SortedMap};
 

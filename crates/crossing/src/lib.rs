@@ -21,7 +21,7 @@
 //! - An [`AtomicTransaction`] has legs on several shards, and one of them, or the beacon, decides in its own log. Who is debited
 //!   holds the amount, votes, and lets go on the decider's word alone. What ends a transaction is an entry of the decider's log: the
 //!   last vote, a cancel, an epoch.
-//! - A [`Supply`] line says for each asset what a shard has, and what it sent and received; [`audit`] adds up one line
+//! - A [`Supply`] line says for each asset what a shard has, and what it sent and received; [`audit()`] adds up one line
 //!   of each shard, whatever their heights.
 //! - A cap bounds what is taken from a shard before the beacon has anchored it.
 //!

@@ -5,6 +5,7 @@ use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use quorate_consensus::InventoryPart;
 use quorate_types::{
     Block, BlockRef, Certificate, FinalityShare, Height, RandomRound, RandomShare, Round,
     Signature, Timestamp, ValidatorIndex,
@@ -24,8 +25,8 @@ pub(crate) enum Message {
     Certificate(Arc<Certificate>),
     /// Asks for blocks.
     Fetch(Arc<Vec<BlockRef>>),
-    /// Asks which blocks the log has after one.
-    FetchInventory(BlockRef),
+    /// Asks which blocks the log has.
+    FetchInventory(InventoryPart),
     Inventory(Vec<BlockRef>),
     /// Asks for coin shares apart from blocks.
     FetchCoinShares(Vec<Round>),

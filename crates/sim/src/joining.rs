@@ -143,7 +143,10 @@ impl Joining {
             .joining()
             .map(|joining| joining.point.clone());
         let height = stored.map(|point| point.certificate.header.height);
-        let mut begun = Choice::new(usize::from(hub.setup.committee.faults()));
+        let mut begun = Choice::new(
+            usize::from(hub.setup.committee.faults()),
+            hub.setup.committee.start().height,
+        );
         let mut newest = begun.clone();
         if height.is_some() {
             self.offers(height, &mut begun, peers, hub);

@@ -274,8 +274,8 @@ impl Process {
                 hub.asked.extend(asked);
                 hub.send(self.me, peer, Message::Fetch(Arc::new(blocks)));
             }
-            Effect::FetchInventory { peer, after } => {
-                hub.send(self.me, peer, Message::FetchInventory(after));
+            Effect::FetchInventory { peer, part } => {
+                hub.send(self.me, peer, Message::FetchInventory(part));
             }
             Effect::FetchCoinShares { peer, rounds } => {
                 if !hub.makes(DriverFault::SharesInBlocksOnly) {

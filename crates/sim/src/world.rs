@@ -521,7 +521,7 @@ fn summary(message: &Message) -> (u64, [u8; 32]) {
         Message::Share(share) => (share.height.0, share.header_hash.0),
         Message::Certificate(certificate) => (certificate.header.height.0, [1; 32]),
         Message::Fetch(blocks) => (blocks.len() as u64, [2; 32]),
-        Message::FetchInventory(after) => (after.round.0, [10; 32]),
+        Message::FetchInventory(part) => (part.lowest.0, [10; 32]),
         Message::Inventory(blocks) => (blocks.len() as u64, [11; 32]),
         Message::FetchCoinShares(rounds) => (rounds.len() as u64, [5; 32]),
         Message::CoinShares(shares) => (shares.len() as u64, [6; 32]),

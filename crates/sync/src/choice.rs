@@ -2,6 +2,9 @@
 //!
 //! A point proves itself, but not that anybody will hand out its state. A liar can offer one that is higher than all others, and
 //! then take its time. Among f + 1 that offer the same point one is honest.
+//!
+//! Nor does it prove that others have the certificates below it: a liar can make them of others' shares and keep them. Who joins
+//! signs none of those heights, and they may need its share. So f + 1 must have come as far as the point.
 
 use std::collections::BTreeMap;
 
@@ -24,15 +27,17 @@ pub struct Offer {
 #[derive(Clone, Debug)]
 pub struct Choice {
     faults: usize,
+    start: Height,
     offers: BTreeMap<Height, Offer>,
 }
 
 impl Choice {
-    /// No answers yet, from a committee with so many liars at most.
+    /// No answers yet, from a committee with so many liars at most, whose term begins above `start`.
     #[must_use]
-    pub const fn new(faults: usize) -> Self {
+    pub const fn new(faults: usize, start: Height) -> Self {
         Self {
             faults,
+            start,
             offers: BTreeMap::new(),
         }
     }
@@ -53,11 +58,33 @@ impl Choice {
         self.offers.values().any(|it| it.peers.len() > self.faults)
     }
 
-    /// The highest point that an honest member is sure to offer; else the highest.
+    /// Whether anybody offers a point.
     #[must_use]
-    pub fn best(self) -> Option<Offer> {
-        let offers = self.offers.into_values();
-        offers.max_by_key(|it| (it.peers.len() > self.faults, it.place.header.height))
+    pub fn has_offers(&self) -> bool {
+        !self.offers.is_empty()
+    }
+
+    /// The highest point that an honest member has reached; else that at which the term begins, if it is offered.
+    #[must_use]
+    pub fn reached(&self) -> Option<Height> {
+        let mut peers = 0;
+        let reached = self.offers.iter().rev().find(|(height, offer)| {
+            peers += offer.peers.len();
+            peers > self.faults || **height <= self.start
+        });
+        reached.map(|(height, _)| *height)
+    }
+
+    /// The highest point that an honest member is sure to offer; else the one that is [`Choice::reached`].
+    #[must_use]
+    pub fn best(mut self) -> Option<Offer> {
+        let sure = self
+            .offers
+            .iter()
+            .rev()
+            .find(|(_, offer)| offer.peers.len() > self.faults);
+        let height = sure.map(|(height, _)| *height).or_else(|| self.reached())?;
+        self.offers.remove(&height)
     }
 
     /// The best of these, who offer the point that an earlier start has fetched parts of; unless only the `newest` are sure.
@@ -66,6 +93,8 @@ impl Choice {
         if newest.is_sure() && !self.is_sure() {
             return newest.best();
         }
-        self.best().or_else(|| newest.best())
+        let begun = self.offers.into_values();
+        let begun = begun.max_by_key(|offer| offer.peers.len());
+        begun.or_else(|| newest.best())
     }
 }

@@ -44,7 +44,7 @@ pub use finality::{FINALITY_WINDOW, FinalityStatus};
 pub use guard::Greeting;
 pub use job::{Job, Verdicts, Verification};
 pub use pool::{Pool, PoolFull, PoolLimits, Taken};
-pub use quorate_consensus::Proposal;
+pub use quorate_consensus::{InventoryPart, Proposal};
 pub use record::{Logged, LoggedError, Record};
 pub use step::{Effect, Input};
 pub use validator::{CHECKPOINT_HEIGHTS, Resume, Validator};

@@ -36,6 +36,11 @@ impl OwnBlocks {
         self.add(block, true);
     }
 
+    /// One of the log that was output before the checkpoint: no commit tells of it again.
+    pub(crate) fn recovered_output(&mut self, block: &VerifiedBlock) {
+        self.logged.push(block.clone());
+    }
+
     /// A new one.
     pub(crate) fn built(&mut self, block: &VerifiedBlock) {
         self.add(block, false);
@@ -88,17 +93,23 @@ impl OwnBlocks {
     /// again, before the restart already: what a later own block carries must not be ordered twice. Where a later one may
     /// be forgotten, nothing is given back: it is the client's to send again.
     pub(crate) fn reclaim_logged(&mut self, out: &mut Vec<Effect>) {
-        for block in std::mem::take(&mut self.lost) {
-            if block.round() <= self.doubtful {
-                continue;
-            }
-            let later = self.logged.iter().filter(|own| own.round() > block.round());
-            let carried = later.flat_map(payload).collect();
-            out.push(reclaim(&block, &carried));
-        }
+        out.extend(self.owed());
+        self.lost.clear();
         if !self.waiting.values().any(|own| own.logged) {
             self.logged.clear();
         }
+    }
+
+    /// What [`Self::reclaim_logged`] would give back.
+    pub(crate) fn owed(&self) -> impl Iterator<Item = Effect> {
+        let lost = self
+            .lost
+            .iter()
+            .filter(|block| block.round() > self.doubtful);
+        lost.map(|block| {
+            let later = self.logged.iter().filter(|own| own.round() > block.round());
+            reclaim(block, &later.flat_map(payload).collect())
+        })
     }
 
     /// Gives back all that was not output: nothing more will be. The newest come first, as each lot goes in front of what waits.
@@ -191,6 +202,7 @@ mod tests {
         let mut out = Vec::new();
         own.dropped(Round(5), &mut out);
         assert!(out.is_empty(), "it is not known yet what came later");
+        assert_eq!(given_back(&own.owed().collect::<Vec<_>>()), [b"a"]);
         own.reclaim_logged(&mut out);
         own.reclaim_logged(&mut out);
         assert_eq!(given_back(&out), [b"a"]);

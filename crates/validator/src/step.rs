@@ -1,7 +1,7 @@
 //! What happens to a validator, and what its driver must do then.
 
 use bytes::Bytes;
-use quorate_consensus::{Checkpoint, VerifiedBlock};
+use quorate_consensus::{Checkpoint, InventoryPart, VerifiedBlock};
 use quorate_types::{
     BlockRef, Certificate, Commit, Evidence, FinalityShare, Header, HeaderHash, Height,
     RandomRound, RandomShare, Round, Signature, SignedHead, ValidatorIndex,
@@ -122,8 +122,8 @@ pub enum Effect {
     FetchInventory {
         /// Whom to ask.
         peer: ValidatorIndex,
-        /// The lowest after this one are wanted.
-        after: BlockRef,
+        /// Which of them.
+        part: InventoryPart,
     },
     /// Ask `peer` for its coin shares of these rounds; answer with [`Input::CoinShares`].
     FetchCoinShares {

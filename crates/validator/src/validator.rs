@@ -1,7 +1,8 @@
 //! The state machine of one validator.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use quorate_consensus::{Checkpoint, Consensus, Options, Source, Status, VerifiedBlock};
 use quorate_crypto::agreement_counts;
 use quorate_types::{
@@ -148,7 +149,10 @@ impl Validator {
             Record::Block(block) => {
                 if block.author() == self.me {
                     self.guard.know_own(block.round());
-                    self.own_blocks.recovered(&block);
+                    match self.consensus.was_output(&block.reference()) {
+                        true => self.own_blocks.recovered_output(&block),
+                        false => self.own_blocks.recovered(&block),
+                    }
                 }
                 let source = Source::Recovered;
                 self.agree(now, quorate_consensus::Input::Block { source, block }, out);
@@ -398,6 +402,16 @@ impl Validator {
         self.own_blocks.len()
     }
 
+    /// Leaves out of transactions that waited before a restart those that it will give back from the log, as it may have before.
+    pub fn leave_out_owed(&self, waiting: &mut Vec<Bytes>) {
+        for effect in self.own_blocks.owed() {
+            if let Effect::Reclaim { transactions, .. } = effect {
+                let owed: BTreeSet<Bytes> = transactions.into_iter().collect();
+                waiting.retain(|transaction| !owed.contains(transaction));
+            }
+        }
+    }
+
     /// Gives back the transactions of own blocks that were not output: nothing more will be, for the committee's term is over, or
     /// this validator goes on from a point above them.
     pub fn give_back(&mut self, out: &mut Vec<Effect>) {
@@ -480,8 +494,8 @@ impl Validator {
                         self.finality.join(out);
                     }
                 }
-                quorate_consensus::Effect::FetchInventory { peer, after } => {
-                    out.push(Effect::FetchInventory { peer, after });
+                quorate_consensus::Effect::FetchInventory { peer, part } => {
+                    out.push(Effect::FetchInventory { peer, part });
                 }
                 quorate_consensus::Effect::FetchCoinShares { peer: me, rounds }
                     if me == self.me =>
@@ -524,7 +538,7 @@ impl Validator {
         if self.guard.is_open() {
             self.own_blocks.reclaim_logged(out);
         }
-        // After a restart some were output before the checkpoint, and no commit names them again.
+        // The log also has some from below the checkpoint, which no commit names again.
         self.own_blocks.forget_below(self.consensus.gc_round());
     }
 

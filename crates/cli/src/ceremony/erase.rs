@@ -137,7 +137,7 @@ fn warn_of_encryption_key(share: &Path, transcript: &Path) {
 
 /// Whether a key store is there, and its sealing key is not.
 pub(super) fn is_erased(path: &Path) -> bool {
-    Keystore::read(path).is_ok_and(|keystore| keystore.is_erased(path))
+    Keystore::inspect(path).is_ok_and(|keystore| keystore.is_erased(path))
 }
 
 /// Requires that the transcript in `file` is that of the resharing which has replaced a share, and says which member's that was.
@@ -148,7 +148,7 @@ fn require_handed_over(path: &Path, found: &Transcript, file: &Path) -> anyhow::
             "{transcript} hands nothing over: it is the transcript of a new key"
         ));
     };
-    let PublicKey::Share(key) = Keystore::read(path)?.public() else {
+    let PublicKey::Share(key) = Keystore::inspect(path)?.public() else {
         return Err(anyhow!("{share} holds no share"));
     };
     let mut members = previous.members.iter();

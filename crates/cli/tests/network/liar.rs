@@ -19,7 +19,7 @@ use quorate_sync::{CommitRecord, Point, Term};
 use quorate_types::{
     BlockId, BlockRef, Certificate, Hash32, Height, IdentityKey, Round, Signature, ValidatorIndex,
 };
-use quorate_validator::{BlsCryptography, Cryptography, Proposal};
+use quorate_validator::{BlsCryptography, Cryptography, InventoryPart, Proposal};
 use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -107,7 +107,7 @@ impl PeerSource for Liar {
         Ok(Vec::new())
     }
 
-    async fn inventory(&self, _: BlockRef, _: usize) -> Result<Vec<BlockRef>, ViewError> {
+    async fn inventory(&self, _: InventoryPart) -> Result<Vec<BlockRef>, ViewError> {
         Ok(Vec::new())
     }
 

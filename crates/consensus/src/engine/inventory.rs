@@ -3,7 +3,7 @@
 use quorate_types::{BlockRef, ValidatorIndex};
 
 use super::Consensus;
-use crate::inventory::INVENTORY_MAX;
+use crate::inventory::{INVENTORY_MAX, InventoryPart};
 use crate::io::Effect;
 
 impl Consensus {
@@ -12,13 +12,18 @@ impl Consensus {
         let round = self.dag.quorum_round();
         let is_under_way = self.dag.highest_round() > round || self.intake.waiting_count() > 0;
         let stands_at = is_under_way.then_some(round);
-        let question = self
-            .inventories
-            .question(self.now, stands_at, self.dag.gc_round());
-        out.extend(question.map(|(peer, after)| Effect::FetchInventory { peer, after }));
+        if let Some((peer, after)) = self.inventories.question(self.now, stands_at) {
+            let (lowest, highest) = self.window().into_inner();
+            let part = InventoryPart {
+                lowest,
+                highest,
+                after,
+            };
+            out.push(Effect::FetchInventory { peer, part });
+        }
     }
 
-    /// Asks a member for the lowest blocks that it names and that are not here. One of them may be a twin: no block vouches for it,
+    /// Asks a member for the first blocks that it names and that are not here. One of them may be a twin: no block vouches for it,
     /// so that only the pace of questions bounds how many a liar gets in.
     pub(super) fn take_inventory(
         &mut self,
@@ -26,40 +31,28 @@ impl Consensus {
         blocks: &[BlockRef],
         out: &mut Vec<Effect>,
     ) {
-        let gc_round = self.gc_round();
-        let Some(mut at) = self.inventories.answer(from, gc_round) else {
-            return;
-        };
-        if self.suspects.contains(from, self.now) {
+        if !self.inventories.answer(from) || self.suspects.contains(from, self.now) {
             return;
         }
-        let (highest, size) = (*self.window().end(), self.committee.size());
-        let mut has_more = blocks.len() >= INVENTORY_MAX;
-        let (mut lacking, mut has_twin) = (Vec::<BlockRef>::new(), false);
+        let (window, size) = (self.window(), self.committee.size());
+        let (mut lacking, mut has_twin) = (Vec::new(), false);
         for block in blocks.iter().take(INVENTORY_MAX) {
-            if block.round > highest || block.author.0 >= size {
-                has_more = false;
-                break;
-            }
-            if *block <= at {
+            let can_be = window.contains(&block.round) && block.author.0 < size;
+            if !can_be || self.dag.settled(block) || self.intake.is_waiting(block) {
                 continue;
             }
-            at = *block;
-            if self.dag.settled(block) || self.intake.is_waiting(block) {
-                continue;
-            }
-            let slot = |block: &BlockRef| (block.round, block.author);
-            let is_twin =
-                self.intake.is_twin(block) || lacking.last().map(slot) == Some(slot(block));
+            let is_twin = self.intake.is_twin(block);
             if (is_twin && has_twin) || lacking.len() >= self.options.fetch.refs_per_request_max {
                 break;
             }
             has_twin |= is_twin;
             lacking.push(*block);
         }
-        self.inventories
-            .ask_for(from, &lacking, has_more.then_some(at), gc_round);
-        if !lacking.is_empty() {
+        if lacking.is_empty() {
+            self.inventories
+                .pass(from, blocks.get(INVENTORY_MAX - 1).copied());
+        } else {
+            self.inventories.ask_for(from, &lacking, self.gc_round());
             out.push(Effect::Fetch {
                 peer: from,
                 blocks: lacking,

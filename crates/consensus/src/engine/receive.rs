@@ -31,8 +31,8 @@ impl Consensus {
             self.distances
                 .hear(reference.author, reference.round, self.now);
         }
-        let was_named =
-            matches!(source, Source::Peer(peer) if self.inventories.came(peer, &reference));
+        let is_twin = || self.intake.is_twin(&reference);
+        let was_named = matches!(source, Source::Peer(peer) if self.inventories.came(peer, &reference, is_twin));
         if !self.wanted(source, &reference) {
             return;
         }

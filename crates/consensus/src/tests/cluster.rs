@@ -13,7 +13,8 @@ use super::differential::{below, output};
 use super::model::Output;
 use crate::test_utils;
 use crate::{
-    Checkpoint, Consensus, Effect, Input, Mutation, Options, Source, Status, VerifiedBlock,
+    Checkpoint, Consensus, Effect, Input, InventoryPart, Mutation, Options, Source, Status,
+    VerifiedBlock,
 };
 
 /// How a run goes.
@@ -65,7 +66,7 @@ struct Node {
 enum Message {
     Input(Input),
     Request(ValidatorIndex, Vec<BlockRef>),
-    Inventory(ValidatorIndex, BlockRef),
+    Inventory(ValidatorIndex, InventoryPart),
 }
 
 struct Cluster {
@@ -155,9 +156,13 @@ impl Cluster {
         let (node, message) = self.queue.swap_remove(picked);
         match message {
             Message::Input(input) => self.hand_in(node, input),
-            Message::Inventory(peer, after) => {
-                let held = self.nodes[node].known.keys().copied();
-                let (from, blocks) = (index(node), held.filter(|block| *block > after).collect());
+            Message::Inventory(peer, part) => {
+                let log = self.nodes[node].log.iter().zip(0..);
+                let held = log.filter_map(|(logged, place)| match logged {
+                    Logged::Block(block) => Some((block.reference(), place)),
+                    Logged::Coin(..) => None,
+                });
+                let (from, blocks) = (index(node), part.of(held));
                 self.send(peer.position(), Input::Inventory { from, blocks });
             }
             Message::Request(peer, blocks) => {
@@ -202,9 +207,9 @@ impl Cluster {
                         self.queue.push((peer.position(), request));
                     }
                 }
-                Effect::FetchInventory { peer, after } => {
+                Effect::FetchInventory { peer, part } => {
                     if self.runs(peer.position()) {
-                        let question = Message::Inventory(index(node), after);
+                        let question = Message::Inventory(index(node), part);
                         self.queue.push((peer.position(), question));
                     }
                 }

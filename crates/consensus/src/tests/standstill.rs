@@ -20,7 +20,9 @@ struct World {
     committee: Committee,
     engines: Vec<Consensus>,
     /// What each has stored.
-    logs: Vec<BTreeMap<BlockRef, VerifiedBlock>>,
+    logs: Vec<Vec<VerifiedBlock>>,
+    /// Twins that liars get into A's log, one each second.
+    twins: Vec<VerifiedBlock>,
     /// The blocks that were made by hand, by round and author.
     made: BTreeMap<(u64, u16), VerifiedBlock>,
     queue: VecDeque<(u16, Input)>,
@@ -42,7 +44,8 @@ impl World {
         let engine = |me| Consensus::new(committee.clone(), ValidatorIndex(me), options, None);
         Self {
             engines: [A, B, C].map(engine).into(),
-            logs: vec![BTreeMap::new(); 3],
+            logs: vec![Vec::new(); 3],
+            twins: Vec::new(),
             made: BTreeMap::new(),
             queue: VecDeque::new(),
             now: Timestamp(0),
@@ -81,7 +84,7 @@ impl World {
     }
 
     fn recover(&mut self, holder: u16, block: &VerifiedBlock) {
-        self.logs[usize::from(holder)].insert(block.reference(), block.clone());
+        self.logs[usize::from(holder)].push(block.clone());
         let (source, block) = (Source::Recovered, block.clone());
         self.step(holder, Input::Block { source, block });
     }
@@ -104,7 +107,12 @@ impl World {
             self.engines[usize::from(at)].start(self.now, &mut out);
             self.carry_out(at, out, tells_inventory);
         }
-        for _ in 0..200 {
+        for tenth in 0..200 {
+            if tenth % 10 == 0
+                && let Some(twin) = self.twins.pop()
+            {
+                self.recover(A, &twin);
+            }
             while let Some((at, input)) = self.queue.pop_front() {
                 let out = self.step(at, input);
                 self.carry_out(at, out, tells_inventory);
@@ -128,7 +136,7 @@ impl World {
         for effect in out {
             match effect {
                 Effect::Store(block) => {
-                    self.logs[usize::from(at)].insert(block.reference(), block);
+                    self.logs[usize::from(at)].push(block);
                 }
                 Effect::Propose(proposal) => {
                     let (me, parents) = (ValidatorIndex(at), &proposal.parents);
@@ -143,14 +151,17 @@ impl World {
                 }
                 Effect::Fetch { peer, blocks } if peer.0 != Z => {
                     for block in blocks {
-                        if let Some(block) = self.logs[peer.position()].get(&block).cloned() {
+                        let mut log = self.logs[peer.position()].iter();
+                        if let Some(block) = log.find(|it| it.reference() == block).cloned() {
                             self.send(peer.0, at, &block);
                         }
                     }
                 }
-                Effect::FetchInventory { peer, after } if peer.0 != Z && tells_inventory => {
-                    let held = self.logs[peer.position()].keys().copied();
-                    let blocks = held.filter(|block| *block > after).collect();
+                Effect::FetchInventory { peer, part } if peer.0 != Z && tells_inventory => {
+                    let held = self.logs[peer.position()]
+                        .iter()
+                        .map(|block| block.reference());
+                    let blocks = part.of(held.zip(0..));
                     self.queue
                         .push_back((at, Input::Inventory { from: peer, blocks }));
                 }
@@ -180,17 +191,17 @@ impl World {
     }
 
     /// Waits until A asks B; gives after which block.
-    fn question(&mut self) -> BlockRef {
+    fn question(&mut self) -> Option<BlockRef> {
         for _ in 0..3 {
             self.now = self.engines[0].deadline().unwrap();
             if let [
                 Effect::FetchInventory {
                     peer: ValidatorIndex(B),
-                    after,
+                    part,
                 },
             ] = self.step(A, Input::Tick)[..]
             {
-                return after;
+                return part.after;
             }
         }
         panic!("each of the three has its turn");
@@ -248,6 +259,17 @@ fn a_commit_that_one_member_alone_can_make_halts_nobody() {
     }
 }
 
+#[test]
+fn twins_that_come_later_do_not_hide_what_matters() {
+    let mut world = a_commit_that_one_alone_has(true);
+    let twin = |nonce| world.block(Z, 6, &[A, B, C, Z], None, nonce);
+    let mut twins: Vec<_> = (1..=40).map(twin).collect();
+    twins.sort_by_key(|twin| std::cmp::Reverse(twin.reference()));
+    world.twins = twins;
+    let height = world.run(true);
+    assert!(height > 100, "{height}");
+}
+
 /// A lacks Z's blocks, has no room for the newest of B and C, and these wait for A's.
 fn no_room_for_the_newest() -> World {
     let mut options = options();
@@ -275,14 +297,15 @@ fn an_inventory_counts_once_and_as_far_as_it_makes_sense() {
     let mut world = World::standing();
     let named = [invented(2, B, 1), invented(2, C, 1)];
     assert_eq!(world.answer(&named), [], "not asked");
-    let start = world.question();
-    assert_eq!(world.answer(&[named[0], named[1], named[0]]), named);
+    world.question();
+    assert_eq!(world.answer(&named), named);
     assert_eq!(world.answer(&named), [], "asked once");
-    assert_eq!(world.question(), named[0], "what does not come is passed");
-    assert_eq!(world.answer(&[invented(2, 4, 1), invented(3, B, 1)]), []);
-    assert_eq!(world.question(), start);
-    assert_eq!(world.answer(&[invented(u64::MAX, B, 1)]), []);
-    assert_eq!(world.question(), start);
+    assert_eq!(world.question(), None, "nothing that lacks is passed over");
+    assert_eq!(
+        world.answer(&[invented(2, 4, 1), invented(u64::MAX, B, 1)]),
+        []
+    );
+    world.question();
     let many = (2..2_000).flat_map(|round| [B, C, Z].map(|author| invented(round, author, 1)));
     let many: Vec<_> = many.collect();
     assert_eq!(world.answer(&many), many[..128]);
@@ -294,7 +317,9 @@ fn an_inventory_that_fills_an_answer_goes_on_in_the_next() {
     let held = world.made[&(1, C)].reference();
     world.question();
     assert_eq!(world.answer(&vec![held; INVENTORY_MAX]), []);
-    assert_eq!(world.question(), held);
+    assert_eq!(world.question(), Some(held));
+    assert_eq!(world.answer(&[held]), []);
+    assert_eq!(world.question(), None);
 }
 
 #[test]
@@ -316,4 +341,20 @@ fn an_inventory_gets_in_one_twin_and_that_of_a_suspect_nothing() {
         let held = named.iter().filter(|twin| world.engines[0].holds(twin));
         assert_eq!(held.count(), taken);
     }
+}
+
+#[test]
+fn blocks_that_are_named_for_an_empty_slot_are_twins_all_the_same() {
+    let mut world = World::standing();
+    let twin = |nonce| world.block(Z, 2, &[A, B, C, Z], None, nonce);
+    let twins: Vec<_> = (1..=9).map(twin).collect();
+    let named: Vec<_> = twins.iter().map(|twin| twin.reference()).collect();
+    world.question();
+    assert_eq!(world.answer(&named), named);
+    for block in twins {
+        let source = Source::Peer(ValidatorIndex(B));
+        world.step(A, Input::Block { source, block });
+    }
+    let held = named.iter().filter(|twin| world.engines[0].holds(twin));
+    assert_eq!(held.count(), 2);
 }

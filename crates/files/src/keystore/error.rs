@@ -125,6 +125,14 @@ pub enum KeystoreError {
         /// The key store.
         path: PathBuf,
     },
+    /// A link is not what is erased.
+    #[error("{} is a link, and the sealing key does not lie beside it: name {} instead", path.display(), real.display())]
+    Link {
+        /// The link.
+        path: PathBuf,
+        /// The key store.
+        real: PathBuf,
+    },
     /// The sealing key was destroyed, or not copied along.
     #[error(
         "{} is sealed by {}, and that file is missing or blank: an erased key does not come back; if only the key store \

@@ -156,17 +156,21 @@ fn seal(
 /// What this does not reach is said in the [module's documentation](super).
 ///
 /// # Errors
-/// [`KeystoreError::NotErasable`]; else whatever the disk reports: the secret may then still exist.
+/// [`KeystoreError::NotErasable`], [`KeystoreError::Link`], [`KeystoreError::ForeignSealing`]; else whatever the disk reports: the secret may then still exist.
 pub fn erase(path: &Path) -> Result<bool, KeystoreError> {
     let keystore = Keystore::inspect(path)?;
     if !keystore.is_erasable() {
         let path = path.to_owned();
         return Err(KeystoreError::NotErasable { path });
     }
-    let mut any = destroy_all(path, &keystore, None)?;
-    if path.is_symlink() {
+    let any = destroy_all(path, &keystore, None)?;
+    // It is not followed: what says that a key is still needed lies beside the key store.
+    if !any && path.is_symlink() {
         let real = fs::canonicalize(path).map_err(|source| failed(path, source))?;
-        any |= destroy_all(&real, &keystore, None)?;
+        if !keystore.is_erased(&real) {
+            let path = path.to_owned();
+            return Err(KeystoreError::Link { path, real });
+        }
     }
     Ok(any)
 }
@@ -244,13 +248,14 @@ fn named(path: &Path, keystore: &Keystore) -> Result<Option<PathBuf>, KeystoreEr
     if !sealing.exists() {
         return Ok(None);
     }
-    let is_own = || {
-        let read = read_with_mode(&sealing, FILE_BYTES as u64);
-        read.is_ok_and(|(bytes, _)| {
-            bytes.starts_with(keystore.document.uuid().as_bytes()) && SealingKey::is_in(&bytes)
-        })
+    // One that is blank or damaged is known by its name.
+    let is_own = || match read_with_mode(&sealing, FILE_BYTES as u64) {
+        Ok((bytes, _)) if SealingKey::is_in(&bytes) => {
+            bytes.starts_with(keystore.document.uuid().as_bytes())
+        }
+        _ => name.ends_with(SEALING_SUFFIX),
     };
-    if name.contains('/') || !(name.ends_with(SEALING_SUFFIX) || is_own()) {
+    if name.contains('/') || !is_own() {
         let path = path.to_owned();
         return Err(KeystoreError::ForeignSealing { path, sealing });
     }

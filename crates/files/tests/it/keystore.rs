@@ -480,18 +480,25 @@ mod erasable {
         let mut world = World::new();
         let (_, identity) = world.identity();
         let (_, path) = world.encryption();
-        let sealing = world.sealing().pop().unwrap();
+        let (first, its) = (world.path("first.json"), world.sealing().pop().unwrap());
+        std::fs::rename(&path, &first).unwrap();
+        world.encryption();
+        let sealing = world
+            .sealing()
+            .into_iter()
+            .find(|file| *file != its)
+            .unwrap();
         let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
         let text = std::fs::read_to_string(&path).unwrap();
-        for other in [name(&identity), identity.display().to_string()] {
+        for other in [name(&its), name(&identity), identity.display().to_string()] {
             std::fs::write(&path, text.replace(&name(&sealing), &other)).unwrap();
             assert!(erase(&path).is_err());
-            assert!(Keystore::read(&identity).is_ok());
+            assert!(Keystore::read(&identity).is_ok() && open(&first, &passphrase()).is_ok());
         }
     }
 
     #[test]
-    fn a_key_store_is_erased_through_a_link_and_whatever_its_modes() {
+    fn a_key_store_is_erased_under_its_own_name_and_whatever_its_modes() {
         let mut world = World::new();
         let (_, path) = world.encryption();
         let sealing = world.sealing().pop().unwrap();
@@ -500,7 +507,9 @@ mod erasable {
         let elsewhere = tempfile::tempdir().unwrap();
         let link = elsewhere.path().join("link.json");
         std::os::unix::fs::symlink(&path, &link).unwrap();
-        assert!(erase(&link).unwrap());
+        assert!(matches!(erase(&link), Err(KeystoreError::Link { .. })));
+        assert!(erase(&path).unwrap());
+        assert!(!erase(&link).unwrap());
         assert_eq!(world.sealing(), [] as [PathBuf; 0]);
     }
 

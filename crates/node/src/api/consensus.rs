@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::Stream;
 use futures_util::stream::unfold;
-use quorate_consensus::{COIN_SHARES_MAX, INVENTORY_MAX};
+use quorate_consensus::{COIN_SHARES_MAX, InventoryPart};
 use quorate_rpc::peer::v1::consensus_service_server::{ConsensusService, ConsensusServiceServer};
 use quorate_rpc::peer::v1::envelope::Body;
 use quorate_rpc::peer::v1::{
@@ -43,6 +43,10 @@ const FETCH_BYTES_MAX: usize = 5 * 1024 * 1024;
 const SUBSCRIBE_BYTES_MAX: usize = 1024 * 1024;
 /// Most heights in one message of a subscription.
 const SUBSCRIBE_HEIGHTS_MAX: u32 = 256;
+/// How far apart the rounds of an inventory may be: the largest depth of garbage collection and the undecided rounds fit.
+const INVENTORY_ROUNDS_MAX: usize = 16_384;
+/// What each slot of those rounds costs the caller, in bytes of its allowance: a row to read.
+const SLOT_BYTES: usize = 256;
 /// What any call costs its caller at least, in bytes of its allowance.
 const CALL_BYTES: usize = 16 * 1024;
 /// Most bytes of one request: a fetch of [`FETCH_BLOCKS_MAX`] blocks takes about half.
@@ -214,7 +218,7 @@ impl<S: PeerSource> ConsensusService for ConsensusApi<S> {
             round,
             height,
             certified,
-            random: RandomRound(0),
+            random: Vec::new(),
             changed: self.source.changed(),
             latest: latest.subscribe(),
             number,
@@ -260,18 +264,29 @@ impl<S: PeerSource> ConsensusService for ConsensusApi<S> {
     ) -> Result<Response<FetchInventoryResponse>, Status> {
         let peer = caller(&request)?;
         self.admit(peer, CALL_BYTES)?;
-        let after = request.into_inner().after;
-        let after = after.ok_or_else(|| Fault::invalid_field("after", "absent"))?;
-        let after = BlockRef::try_from(&after).map_err(Fault::from)?;
-        let held = self.source.inventory(after, INVENTORY_MAX).await;
+        let request = request.into_inner();
+        let rounds = request.highest_round.checked_sub(request.lowest_round);
+        let rounds = rounds.and_then(|rounds| usize::try_from(rounds).ok());
+        let Some(rounds) = rounds.filter(|rounds| *rounds <= INVENTORY_ROUNDS_MAX) else {
+            return Err(Fault::invalid_field(
+                "highest_round",
+                "below the lowest, or too far above it",
+            )
+            .into());
+        };
+        let after = request.after.as_ref().map(BlockRef::try_from).transpose();
+        let part = InventoryPart {
+            lowest: Round(request.lowest_round),
+            highest: Round(request.highest_round),
+            after: after.map_err(Fault::from)?,
+        };
+        let allowance = &self.callers[peer.index.position()].allowance;
+        allowance.spend(rounds * self.callers.len() * SLOT_BYTES);
         let mut blocks = Vec::new();
-        for block in held.map_err(Fault::from)? {
+        for block in self.source.inventory(part).await.map_err(Fault::from)? {
             block.encode(&mut blocks);
         }
-        // Each is a row to read.
-        self.callers[peer.index.position()]
-            .allowance
-            .spend(8 * blocks.len());
+        allowance.spend(blocks.len());
         Ok(Response::new(FetchInventoryResponse {
             blocks: blocks.into(),
         }))
@@ -324,8 +339,8 @@ struct Cursor<S> {
     /// The certified height when the stream began. What is certified later comes as a share if there still is one: the subscriber has
     /// the others' shares by then, and would have to verify a certificate.
     certified: Height,
-    /// The last round of randomness for which it got a share.
-    random: RandomRound,
+    /// The rounds of randomness without a signature for which it got a share, ascending.
+    random: Vec<RandomRound>,
     changed: watch::Receiver<u64>,
     latest: watch::Receiver<u64>,
     number: u64,
@@ -394,10 +409,10 @@ impl<S: PeerSource> Cursor<S> {
             }
             FinalityItem::Share(share) => Body::Share(share.to_bytes().into()),
         });
-        let random = self.source.random_shares(self.random);
-        if let Some(last) = random.last() {
-            self.random = last.round;
-        }
+        let mut random = self.source.random_shares();
+        let rounds = random.iter().map(|share| share.round).collect();
+        let sent = std::mem::replace(&mut self.random, rounds);
+        random.retain(|share| sent.binary_search(&share.round).is_err());
         let random = random
             .iter()
             .map(|share| Body::RandomShare(share.to_bytes().into()));

@@ -1,28 +1,27 @@
 //! Where every block of the log can be found again: in memory while recent, by its position in the log for ever.
 
+mod rows;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use quorate_consensus::VerifiedBlock;
+use quorate_consensus::{INVENTORY_MAX, InventoryPart, VerifiedBlock};
 use quorate_files::config::Pruning;
 use quorate_store::disk::AnyFile;
-use quorate_store::tables::{Batch, Table, Tables};
+use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::{Position, WalError, WalReader};
-use quorate_types::{BlockId, BlockRef, Encode, Round, ValidatorIndex};
+use quorate_types::{BlockRef, Round, ValidatorIndex};
 
 use super::error::NodeError;
 use super::pruning::{Cut, Floor, Segments};
 
-/// Block reference (round and author big-endian, then id) to position in the log.
-pub(crate) const BLOCKS: Table = Table("blocks");
-/// Round (big-endian) of an own block to position in the log.
-pub(crate) const OWN_BLOCKS: Table = Table("own_blocks");
+pub(crate) use rows::{BLOCKS, OWN_BLOCKS, block_key, forget_all, forget_beyond, is_beyond};
+use rows::{each_stored, lowest_at};
 
 /// How many rounds below the garbage-collection round stay in memory, for peers that are a little behind.
 const RECENT_ROUNDS: u64 = 8;
@@ -198,54 +197,61 @@ impl BlockIndex {
         tables: &Tables,
         reference: &BlockRef,
     ) -> Result<Option<Bytes>, NodeError> {
-        let position = {
-            let recent = self
-                .recent
-                .read()
-                .expect("no thread panics while it holds the index");
-            if let Some(held) = recent.blocks.get(reference) {
-                return Ok(Some(held.block.bytes().clone()));
-            }
-            recent.positions.get(reference).copied()
-        };
-        let position = match position {
-            Some(position) => Some(position),
-            None => tables
-                .get(BLOCKS, &block_key(reference))?
-                .and_then(|bytes| Position::from_bytes(&bytes)),
-        };
-        let Some(position) = position else {
-            return Ok(None);
-        };
-        self.read(position)
+        let recent = self
+            .recent
+            .read()
+            .expect("no thread panics while it holds the index");
+        if let Some(held) = recent.blocks.get(reference) {
+            return Ok(Some(held.block.bytes().clone()));
+        }
+        drop(recent);
+        let position = self.position(tables, reference)?;
+        position.map_or(Ok(None), |position| self.read(position))
     }
 
-    /// The lowest `count` blocks after one that the log has.
+    /// Which blocks the log has, in its order.
     pub(crate) fn inventory(
         &self,
         tables: &Tables,
-        after: BlockRef,
-        count: usize,
+        part: InventoryPart,
     ) -> Result<Vec<BlockRef>, NodeError> {
-        // First, for positions are taken from here only once they are in the tables.
-        let mut found: BTreeSet<BlockRef> = {
-            let recent = self
-                .recent
-                .read()
-                .expect("no thread panics while it holds the index");
-            let unwritten = recent
-                .positions
-                .range((Bound::Excluded(after), Bound::Unbounded));
-            unwritten.map(|(block, _)| *block).take(count).collect()
+        let after = part.after.map(|block| self.position(tables, &block));
+        let after = after.transpose()?.flatten();
+        let mut first = BTreeMap::new();
+        let mut note = |block: BlockRef, position: Position| {
+            if block.round <= part.highest && Some(position) > after {
+                first.insert(position, block);
+                if first.len() > INVENTORY_MAX {
+                    first.pop_last();
+                }
+            }
+            block.round <= part.highest
         };
-        let start = block_key(&after);
-        let stored = tables.range(
-            BLOCKS,
-            (Bound::Excluded(&start[..]), Bound::Unbounded),
-            count,
-        )?;
-        found.extend(stored.iter().filter_map(|(key, _)| block_of_key(key)));
-        Ok(found.into_iter().take(count).collect())
+        // First, for positions are taken from here only once they are in the tables.
+        let recent = self
+            .recent
+            .read()
+            .expect("no thread panics while it holds the index");
+        for (block, position) in recent.positions.range(lowest_at(part.lowest)..) {
+            note(*block, *position);
+        }
+        drop(recent);
+        each_stored(tables, part.lowest, &mut note)?;
+        Ok(first.into_values().collect())
+    }
+
+    /// Where the log has a block.
+    fn position(&self, tables: &Tables, block: &BlockRef) -> Result<Option<Position>, NodeError> {
+        let recent = self
+            .recent
+            .read()
+            .expect("no thread panics while it holds the index");
+        if let Some(position) = recent.positions.get(block) {
+            return Ok(Some(*position));
+        }
+        drop(recent);
+        let stored = tables.get(BLOCKS, &block_key(block))?;
+        Ok(stored.and_then(|bytes| Position::from_bytes(&bytes)))
     }
 
     /// Own blocks from `from` on that are in memory, up to `bytes_max` but at least one if there is one; `None` if some
@@ -369,38 +375,5 @@ impl Recent {
     }
 }
 
-/// What is below all blocks of a round and above those of lower ones.
-const fn lowest_at(round: Round) -> BlockRef {
-    BlockRef {
-        round,
-        author: ValidatorIndex(0),
-        id: BlockId([0; 32]),
-    }
-}
-
 /// Most own blocks read from the log at once.
 const OWN_BATCH: usize = 64;
-
-/// Forgets where all blocks stand: they are of a term that is over, whose rounds the next one may have again.
-pub(crate) fn forget_all(batch: &mut Batch) {
-    batch.delete_below(BLOCKS, [0xff; 64]);
-    batch.delete_below(OWN_BLOCKS, [0xff; 64]);
-}
-
-/// Rounds and authors big-endian, so that byte order is the order of rounds.
-pub(crate) fn block_key(reference: &BlockRef) -> Vec<u8> {
-    let mut key = reference.round.0.to_be_bytes().to_vec();
-    key.extend_from_slice(&reference.author.0.to_be_bytes());
-    reference.id.encode(&mut key);
-    key
-}
-
-fn block_of_key(key: &[u8]) -> Option<BlockRef> {
-    let (round, rest) = key.split_first_chunk()?;
-    let (author, id) = rest.split_first_chunk()?;
-    Some(BlockRef {
-        round: Round(u64::from_be_bytes(*round)),
-        author: ValidatorIndex(u16::from_be_bytes(*author)),
-        id: BlockId(id.try_into().ok()?),
-    })
-}

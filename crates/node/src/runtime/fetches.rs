@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use futures_util::FutureExt;
+use quorate_consensus::InventoryPart;
 use quorate_types::{BlockRef, RandomRound, Round, ValidatorIndex};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -19,8 +21,8 @@ const FETCH_WAITING_MAX: usize = 1024;
 /// What the engine asks of a peer.
 pub(crate) enum Fetch {
     Blocks(Vec<BlockRef>),
-    /// Which blocks it holds after one.
-    Inventory(BlockRef),
+    /// Which blocks it holds.
+    Inventory(InventoryPart),
     /// The peer's own, apart from its blocks.
     CoinShares(Vec<Round>),
     /// Signatures of the rounds of randomness that follow one.
@@ -32,16 +34,15 @@ pub(crate) enum Fetch {
 struct Fetches {
     waiting: VecDeque<BlockRef>,
     running: usize,
-    /// Whether it is being asked for coin shares.
-    coin_shares: bool,
-    /// Whether it is being asked what it holds.
-    inventory: bool,
+    /// What else it is being asked for: one question of each kind at a time. The engine asks again for what is still missing.
+    open: Vec<Kind>,
 }
 
 /// What has ended, and at whom.
 type Ended = (usize, Kind);
 
 /// What was asked for.
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Blocks,
     Inventory,
@@ -64,6 +65,18 @@ impl Fetches {
             }
         }
         refused
+    }
+
+    /// Whether a question of this kind may be asked now.
+    fn begin(&mut self, kind: Kind) -> bool {
+        let is_free = !self.open.contains(&kind);
+        self.open.extend(is_free.then_some(kind));
+        is_free
+    }
+
+    fn end(&mut self, kind: Kind) {
+        self.running -= usize::from(kind == Kind::Blocks);
+        self.open.retain(|open| *open != kind);
     }
 
     /// The next request, if the peer may get one more.
@@ -93,67 +106,35 @@ pub(crate) async fn run(
                 let Some((index, fetch)) = next else {
                     break;
                 };
-                let Some(queue) = queues.get_mut(index.position()) else {
+                let position = index.position();
+                let Some(Some(peer)) = peers.get(position) else {
                     continue;
                 };
-                let blocks = match fetch {
-                    Fetch::Blocks(blocks) => blocks,
-                    Fetch::Inventory(after) => {
-                        // The engine asks again while it gets no further.
-                        if let Some(peer) = peers[index.position()].clone()
-                            && !queue.inventory
-                        {
-                            queue.inventory = true;
-                            running.spawn(async move {
-                                peer.fetch_inventory(after).await;
-                                (index.position(), Kind::Inventory)
-                            });
+                let queue = &mut queues[position];
+                let question = match fetch {
+                    Fetch::Blocks(blocks) => {
+                        let refused = queue.push(blocks);
+                        if refused > 0 {
+                            tracing::debug!(peer = %index, refused, "too many fetches of one peer");
                         }
-                        continue;
+                        None
                     }
-                    Fetch::CoinShares(rounds) => {
-                        // The engine asks again for what is still missing.
-                        if let Some(peer) = peers[index.position()].clone()
-                            && !queue.coin_shares
-                        {
-                            queue.coin_shares = true;
-                            running.spawn(async move {
-                                peer.fetch_coin_shares(rounds).await;
-                                (index.position(), Kind::CoinShares)
-                            });
-                        }
-                        continue;
-                    }
-                    // The engine asks one after another, and each some time after the last.
-                    Fetch::Randomness(above) => {
-                        if let Some(peer) = peers[index.position()].clone() {
-                            running.spawn(async move {
-                                peer.fetch_randomness(above).await;
-                                (index.position(), Kind::Randomness)
-                            });
-                        }
-                        continue;
-                    }
+                    Fetch::Inventory(part) => Some((Kind::Inventory, peer.clone().fetch_inventory(part).boxed())),
+                    Fetch::CoinShares(rounds) => Some((Kind::CoinShares, peer.clone().fetch_coin_shares(rounds).boxed())),
+                    Fetch::Randomness(above) => Some((Kind::Randomness, peer.clone().fetch_randomness(above).boxed())),
                 };
-                let refused = queue.push(blocks);
-                if refused > 0 {
-                    tracing::debug!(peer = %index, refused, "too many fetches of one peer");
+                if let Some((kind, asked)) = question && queue.begin(kind) {
+                    running.spawn(asked.map(move |()| (position, kind)));
                 }
-                index.position()
+                position
             }
             Some(ended) = running.join_next() => {
                 let (position, kind) = ended.expect("a fetch panics nowhere, and none is aborted before the end");
-                match kind {
-                    Kind::Blocks => queues[position].running -= 1,
-                    Kind::Inventory => queues[position].inventory = false,
-                    Kind::CoinShares => queues[position].coin_shares = false,
-                    Kind::Randomness => {}
-                }
+                queues[position].end(kind);
                 position
             }
         };
         let Some(peer) = &peers[position] else {
-            queues[position].waiting.clear();
             continue;
         };
         while let Some(blocks) = queues[position].next() {
@@ -173,6 +154,15 @@ mod tests {
     use quorate_types::BlockId;
 
     #[test]
+    fn a_peer_has_one_question_of_each_other_kind_to_answer() {
+        let mut fetches = Fetches::default();
+        assert!(fetches.begin(Kind::Randomness) && fetches.begin(Kind::Inventory));
+        assert!(!fetches.begin(Kind::Randomness));
+        fetches.end(Kind::Randomness);
+        assert!(fetches.begin(Kind::Randomness) && !fetches.begin(Kind::Inventory));
+    }
+
+    #[test]
     fn fetches_of_one_peer_wait_in_a_bounded_queue() {
         let block = |round| BlockRef {
             round: Round(round),
@@ -189,7 +179,7 @@ mod tests {
             assert_eq!(fetches.next().map(|blocks| blocks.len()), Some(128));
         }
         assert_eq!(fetches.next(), None, "as many run as may");
-        fetches.running -= 1;
+        fetches.end(Kind::Blocks);
         let next = fetches.next().expect("one has ended");
         assert_eq!(next[0], block(512));
     }

@@ -173,10 +173,10 @@ impl Randomness {
         self.recent().shares.extend(needed);
     }
 
-    /// Own shares for rounds above one that are not there yet.
-    pub(crate) fn shares(&self, above: RandomRound) -> Vec<RandomShare> {
+    /// Own shares for rounds that are not there yet.
+    pub(crate) fn shares(&self) -> Vec<RandomShare> {
         let recent = self.recent();
-        let shares = recent.shares.range(above.next()..);
+        let shares = recent.shares.iter();
         shares
             .map(|(round, signature)| RandomShare {
                 round: *round,

@@ -159,7 +159,7 @@ impl Node {
         };
         let (mut restored, lost) = entry.run(&mut opened).await?;
         let floor = Floor::restore(&opened.tables)?;
-        let waiting = waiting::read(&opened.tables)?;
+        let mut waiting = waiting::read(&opened.tables)?;
         let ledger = recovery::ledger(&genesis, &restored, &opened.tables)?;
         let known_rules = how.rules.unwrap_or(RulesNumber::NEWEST);
         let rules = ledger.snapshot().rules_number();
@@ -265,6 +265,7 @@ impl Node {
         let tables = move || execution::run_tables(&tables, &shared_tables);
         threads.push(spawn("tables", Box::new(tables))?);
 
+        recovered.validator.leave_out_owed(&mut waiting);
         let has_own_blocks = recovered.validator.own_waiting() > 0;
         let mut effects = std::mem::take(&mut recovered.effects);
         recovered.validator.start(shared.now(), &mut effects);

@@ -12,7 +12,7 @@ use quorate_store::wal::{Position, Wal, WalOptions};
 use quorate_types::{Blake3, DomainTag, Execution, Genesis, IdentityKey};
 use quorate_validator::Logged;
 
-use super::blocks::BLOCKS;
+use super::blocks;
 use super::error::NodeError;
 use super::pruning::Segments;
 use super::room::Room;
@@ -37,6 +37,8 @@ pub(crate) struct Store {
     pub(crate) segments: Segments,
     /// The log ends before a block that the tables know of: the disk has lost what it had confirmed.
     pub(crate) is_cut_short: bool,
+    /// The last record that the log had when it was opened.
+    pub(crate) end: Option<Position>,
 }
 
 /// Whose store it is.
@@ -118,8 +120,7 @@ pub(crate) fn open(
             "readable records were among what was cut: the disk reordered an interrupted write, or damaged it"
         );
     }
-    let newest = tables.last(BLOCKS)?;
-    let is_cut_short = newest.and_then(|(_, position)| Position::from_bytes(&position)) > end;
+    let is_cut_short = blocks::is_beyond(&tables, end)?;
     if is_cut_short {
         tracing::warn!(
             "the log ends before a block that was in it: the validator goes on as after a lost disk"
@@ -127,6 +128,7 @@ pub(crate) fn open(
     }
     Ok(Store {
         is_cut_short,
+        end,
         tables: Arc::new(tables),
         wal,
         segments,

@@ -417,14 +417,20 @@ pub struct FetchCoinSharesResponse {
 /// Request of FetchInventory.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchInventoryRequest {
-    /// Blocks after this one are wanted, in the order of round, author and id. It need not exist.
-    #[prost(message, optional, tag = "1")]
+    /// The lowest round whose blocks are wanted.
+    #[prost(uint64, tag = "1")]
+    pub lowest_round: u64,
+    /// The highest one; 16,384 above the lowest at most.
+    #[prost(uint64, tag = "2")]
+    pub highest_round: u64,
+    /// Only what the log has behind this block. All, if it is absent here or there.
+    #[prost(message, optional, tag = "3")]
     pub after: ::core::option::Option<super::super::types::v1::BlockRef>,
 }
 /// Response of FetchInventory.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchInventoryResponse {
-    /// Canonical encodings of the references of the lowest 4,096 at most, 42 bytes each, one after the other, ascending.
+    /// Canonical encodings of the references of the first 4,096 at most, 42 bytes each, in the order of the log.
     #[prost(bytes = "bytes", tag = "1")]
     pub blocks: ::prost::bytes::Bytes,
 }

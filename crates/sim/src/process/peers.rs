@@ -3,7 +3,6 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
-use quorate_consensus::INVENTORY_MAX;
 use quorate_types::{
     Block, BlockRef, Certificate, FinalityShare, Height, Round, Signature, SortedMap,
     ValidatorIndex,
@@ -43,11 +42,8 @@ impl Process {
                     }
                 }
             }
-            Message::FetchInventory(after) => {
-                let held = self
-                    .positions
-                    .range((Bound::Excluded(after), Bound::Unbounded));
-                let blocks = held.map(|(block, _)| *block).take(INVENTORY_MAX).collect();
+            Message::FetchInventory(part) => {
+                let blocks = part.of(self.positions.iter().map(|(block, at)| (*block, *at)));
                 hub.send(self.me, from, Message::Inventory(blocks));
             }
             Message::Inventory(blocks) => self.step(Input::Inventory { from, blocks }, hub),

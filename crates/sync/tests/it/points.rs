@@ -305,7 +305,7 @@ fn a_history_leads_down_to_genesis_and_every_signature_counts() {
 
 /// What four members' answers come to: the heights that they offer.
 fn choice(chain: &Chain, heights: &[u64]) -> Choice {
-    let mut choice = Choice::new(1);
+    let mut choice = Choice::new(1, Height(5));
     for (peer, height) in (0..N).zip(heights) {
         let point = chain.point(*height);
         let place = chain.trust().point(&point).unwrap();
@@ -322,7 +322,13 @@ fn a_point_that_an_honest_member_offers_goes_before_a_higher_one_and_one_that_wa
         best.map(|offer| offer.place.header.height.0)
     };
     assert_eq!(best(&[], &[30, 20, 20]), Some(20));
-    assert_eq!(best(&[], &[30, 20, 10]), Some(30));
+    assert_eq!(best(&[], &[30, 20, 10]), Some(20));
+    assert_eq!(
+        best(&[], &[30]),
+        None,
+        "a liar may be alone with its certificates"
+    );
+    assert_eq!(best(&[], &[5]), Some(5), "nothing of this term lies below");
     assert_eq!(best(&[10], &[30, 20, 20]), Some(20));
     assert_eq!(best(&[10], &[30, 20]), Some(10));
     assert_eq!(best(&[10, 10], &[20, 20]), Some(10));

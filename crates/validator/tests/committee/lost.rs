@@ -76,6 +76,26 @@ fn who_is_lost_writes_no_old_bound_at_a_checkpoint() {
     assert!(written.iter().all(|(kind, _)| *kind != past.kind()));
 }
 
+#[test]
+fn what_was_output_before_a_checkpoint_is_not_given_back() {
+    let (committee, keys) = committee();
+    let mut net = net(&committee, &keys);
+    net.run_until(Height(CHECKPOINT_HEIGHTS + 5));
+    let checkpoint = net.members[3].checkpoint.take().unwrap();
+    let own = checkpoint.output.iter().filter(|block| block.author.0 == 3);
+    let last = own.map(|block| block.round).max().unwrap();
+    net.restart_from(3, &committee, checkpoint);
+    let mut out = Vec::new();
+    net.members[3].validator.give_back(&mut out);
+    assert!(!out.is_empty());
+    for effect in out {
+        assert!(
+            matches!(effect, Effect::Reclaim { round, .. } if round > last),
+            "{effect:?}"
+        );
+    }
+}
+
 /// The bound lies above all that the checkpoint rules out.
 #[test]
 fn a_bound_is_remembered_when_the_log_is_cut() {

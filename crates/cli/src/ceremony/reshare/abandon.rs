@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::output;
+use quorate_console::{output, tell};
 use quorate_dkg::Ceremony;
 use quorate_files::keystore;
 use serde::Serialize;
@@ -39,7 +39,12 @@ pub(crate) fn run(args: &AbandonArgs, json: bool) -> Result<(), Failure> {
         return Err(Failure::new(Kind::File, error));
     }
     for path in share.iter().chain([&args.encryption_keystore]) {
-        keystore::erase(path).or_fail(Kind::File)?;
+        if !keystore::erase(path).or_fail(Kind::File)? {
+            tell!(
+                "warning: no sealing key lies beside {}: it was destroyed before, unless this is a copy of the key store",
+                path.display()
+            );
+        }
     }
     let shown = Shown {
         member: me.0,

@@ -3,9 +3,10 @@
 use std::future::Future;
 
 use bytes::Bytes;
+use quorate_consensus::InventoryPart;
 use quorate_types::{
-    BlockRef, Certificate, FinalityShare, Height, RandomRound, RandomShare, Round, RulesNumber,
-    Signature, ValidatorIndex,
+    BlockRef, Certificate, FinalityShare, Height, RandomShare, Round, RulesNumber, Signature,
+    ValidatorIndex,
 };
 use tokio::sync::watch;
 
@@ -79,11 +80,10 @@ pub trait PeerSource: Send + Sync + 'static {
         bytes_max: usize,
     ) -> impl Future<Output = Result<Vec<Bytes>, ViewError>> + Send;
 
-    /// The lowest blocks after one that the log has, ascending and at most `count`.
+    /// Which blocks the log has.
     fn inventory(
         &self,
-        after: BlockRef,
-        count: usize,
+        part: InventoryPart,
     ) -> impl Future<Output = Result<Vec<BlockRef>, ViewError>> + Send;
 
     /// The own coin share of each of `rounds`, in order; `None` where it may not be told yet.
@@ -98,8 +98,8 @@ pub trait PeerSource: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Own shares for rounds of randomness above one, ascending, that have no signature yet.
-    fn random_shares(&self, _above: RandomRound) -> Vec<RandomShare> {
+    /// Own shares for rounds of randomness that have no signature yet, ascending. Lower ones may be made later.
+    fn random_shares(&self) -> Vec<RandomShare> {
         Vec::new()
     }
 

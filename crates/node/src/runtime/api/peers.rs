@@ -3,9 +3,9 @@
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use quorate_consensus::InventoryPart;
 use quorate_types::{
-    BlockRef, FinalityShare, Header, Height, RandomRound, RandomShare, Round, Signature,
-    ValidatorIndex,
+    BlockRef, FinalityShare, Header, Height, RandomShare, Round, Signature, ValidatorIndex,
 };
 use tokio::sync::watch;
 
@@ -93,9 +93,9 @@ impl PeerSource for Service {
         Ok(found)
     }
 
-    async fn inventory(&self, after: BlockRef, count: usize) -> Result<Vec<BlockRef>, ViewError> {
+    async fn inventory(&self, part: InventoryPart) -> Result<Vec<BlockRef>, ViewError> {
         self.read(Lane::Peers, move |shared| {
-            Ok(shared.blocks.inventory(&shared.tables, after, count)?)
+            Ok(shared.blocks.inventory(&shared.tables, part)?)
         })
         .await
     }
@@ -123,9 +123,9 @@ impl PeerSource for Service {
         consecutive.take(count).copied().collect()
     }
 
-    fn random_shares(&self, above: RandomRound) -> Vec<RandomShare> {
+    fn random_shares(&self) -> Vec<RandomShare> {
         let randomness = self.shared.randomness.as_ref();
-        randomness.map_or_else(Vec::new, |randomness| randomness.shares(above))
+        randomness.map_or_else(Vec::new, |randomness| randomness.shares())
     }
 
     fn changed(&self) -> watch::Receiver<u64> {

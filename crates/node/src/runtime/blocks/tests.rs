@@ -103,16 +103,29 @@ fn memory_is_bounded_and_every_block_is_found() {
     assert!(recent.lowest() > Round(20), "{}", recent.lowest());
     drop(recent);
     assert_eq!(streamed(&index, &tables), (1..=40).collect::<Vec<_>>());
-    for (after, count, first, last) in [
-        ((2, 3), 3, (3, 0), (3, 2)),
-        ((20, 1), 4, (20, 2), (21, 1)),
-        ((40, 1), 9, (40, 2), (40, 3)),
-    ] {
-        let reference = |(round, author)| block(round, author).reference();
-        let named = index.inventory(&tables, reference(after), count).unwrap();
-        assert_eq!(named.first(), Some(&reference(first)));
-        assert_eq!(named.last(), Some(&reference(last)));
-    }
+    let reference = |(round, author)| block(round, author).reference();
+    let named = |lowest, highest, after: Option<_>| {
+        let (lowest, highest, after) = (Round(lowest), Round(highest), after.map(reference));
+        let named = index.inventory(
+            &tables,
+            InventoryPart {
+                lowest,
+                highest,
+                after,
+            },
+        );
+        let named = named.unwrap().into_iter();
+        named
+            .map(|block| (block.round.0, block.author.0))
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(named(3, 3, None), [(3, 1), (3, 2), (3, 3), (3, 0)]);
+    assert_eq!(named(3, 3, Some((99, 0))), named(3, 3, None));
+    assert_eq!(
+        named(4, 21, Some((20, 2))),
+        [(20, 3), (21, 0), (21, 1), (21, 2), (21, 3)]
+    );
+    assert_eq!(named(1, 99, Some((40, 2))), [(40, 3), (3, 0)]);
     for (round, author) in [(1, 0), (3, 0), (30, 2), (40, 3)] {
         let block = block(round, author);
         let found = index.block(&tables, &block.reference()).unwrap();

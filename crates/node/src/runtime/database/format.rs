@@ -12,7 +12,7 @@
 //! | 4 and as many | in version 3, where committees have fresh keys: length and encodings of the beacon's words for them |
 //! | each [`CERTIFICATE_BYTES`] | header and signature of every height, ascending |
 //! | 4 and as many | length and encoding of each chunk of the state, in the order of key hashes |
-//! | 32 | BLAKE3 of everything before, under [`DomainTag::Export`] |
+//! | 32 | BLAKE3 of everything before, under [`DomainTag::Export`](quorate_types::DomainTag::Export) |
 //!
 //! The hash tells a damaged file early; trust comes from the signatures alone.
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_consensus::COIN_SHARES_MAX;
+use quorate_consensus::InventoryPart;
 use quorate_ledger::StateChunk;
 use quorate_rpc::peer::v1::envelope::Body;
 use quorate_rpc::peer::v1::{
@@ -124,8 +125,8 @@ impl PeerSource for Largest {
         Ok(found)
     }
 
-    async fn inventory(&self, after: BlockRef, count: usize) -> Result<Vec<BlockRef>, ViewError> {
-        Ok(vec![after; count])
+    async fn inventory(&self, part: InventoryPart) -> Result<Vec<BlockRef>, ViewError> {
+        Ok(part.after.into_iter().collect())
     }
 
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {

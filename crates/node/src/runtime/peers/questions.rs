@@ -1,9 +1,10 @@
 //! What a validator asks a peer for, apart from its stream. Answers are decoded, bounded and verified here.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use quorate_consensus::INVENTORY_MAX;
+use quorate_consensus::{INVENTORY_MAX, InventoryPart};
 use quorate_rpc::peer::v1::{
     FetchBlocksRequest, FetchCoinSharesRequest, FetchInventoryRequest, GetRandomnessRequest,
 };
@@ -57,9 +58,15 @@ impl Peer {
     }
 
     /// Asks the peer which blocks it holds and hands that to the core. Peers of older versions know no such call.
-    pub(crate) async fn fetch_inventory(mut self, after: BlockRef) {
+    pub(crate) async fn fetch_inventory(mut self, part: InventoryPart) {
+        // Else it may be in another term, whose blocks are void here.
+        if !self.shared.connected[self.index.position()].load(Ordering::Relaxed) {
+            return;
+        }
         let request = FetchInventoryRequest {
-            after: Some((&after).into()),
+            lowest_round: part.lowest.0,
+            highest_round: part.highest.0,
+            after: part.after.as_ref().map(Into::into),
         };
         let call = self.client.fetch_inventory(request);
         let Ok(Ok(answer)) = self.patience.wait(call).await else {

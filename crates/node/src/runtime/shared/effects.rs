@@ -48,8 +48,8 @@ impl Shared {
                 Effect::Fetch { peer, blocks } => {
                     let _ = self.fetches.send((peer, Fetch::Blocks(blocks)));
                 }
-                Effect::FetchInventory { peer, after } => {
-                    let _ = self.fetches.send((peer, Fetch::Inventory(after)));
+                Effect::FetchInventory { peer, part } => {
+                    let _ = self.fetches.send((peer, Fetch::Inventory(part)));
                 }
                 Effect::FetchCoinShares { peer, rounds } => {
                     let _ = self.fetches.send((peer, Fetch::CoinShares(rounds)));

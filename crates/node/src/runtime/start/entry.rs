@@ -15,7 +15,7 @@ use crate::runtime::error::NodeError;
 use crate::runtime::listen::Listeners;
 use crate::runtime::store::Store;
 use crate::runtime::term::{self, Begun};
-use crate::runtime::{recovery, rival, sync};
+use crate::runtime::{blocks, recovery, rival, sync};
 use crate::started::{self, Runner};
 
 /// What the mark beside the share's key store and the operator say of earlier runs.
@@ -95,6 +95,9 @@ impl Entry<'_> {
         if lost {
             recovery::note_loss(&mut opened.wal)?;
         }
+        if opened.is_cut_short {
+            blocks::forget_beyond(&opened.tables, me, opened.end)?;
+        }
         if seat.had_rival {
             rival::unmark(&config.data_dir)?;
         }
@@ -133,6 +136,7 @@ impl Entry<'_> {
             tables: &opened.tables,
             peers: sync_clients(self.peers),
             faults: usize::from(committee.faults()),
+            start: committee.start().height,
             above: restored.certified,
             lost,
             begins,

@@ -38,7 +38,7 @@ use crate::tasks;
 
 /// How long an answer may take before another peer is asked.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long to wait for f + 1 peers to offer the same point, once one offers any.
+/// How long to wait for f + 1 peers to offer the same point, once there is one to join at.
 const SURE_POINT: Duration = Duration::from_secs(3);
 /// How long to wait for further points then.
 const MORE_POINTS: Duration = Duration::from_millis(300);
@@ -46,6 +46,8 @@ const MORE_POINTS: Duration = Duration::from_millis(300);
 const PAUSE: Duration = Duration::from_secs(1);
 /// Times in a row that a peer may have nothing before it is taken not to have the point.
 const FAILURES_MAX: u32 = 3;
+/// Times in a row that points may be offered by too few peers before joining is given up.
+const UNREACHED_MAX: u32 = 10;
 /// Most bytes of an answer with commits: the longest one, whose references take 42 bytes each, with room to spare.
 const COMMITS_BYTES_MAX: usize = 42 * COMMIT_BLOCKS_MAX as usize + 4 * 1024 * 1024;
 /// How often peers are asked to keep the point: they do for two minutes.
@@ -74,6 +76,8 @@ pub(crate) struct Join<'a> {
     pub(crate) peers: Vec<(ValidatorIndex, Client)>,
     /// Most liars among them.
     pub(crate) faults: usize,
+    /// The height above which the term begins.
+    pub(crate) start: Height,
     /// The height that this node has reached: only a higher point is of use.
     pub(crate) above: Height,
     /// Whether it may have made blocks that the log lacks. Once it has joined, only the log can tell a later start.
@@ -112,8 +116,9 @@ impl Join<'_> {
         let own = logged.carried.highest_round();
         // Who offers a point and has nothing of it is passed over until nobody else is left.
         let mut idle = SortedSet::new();
+        let mut in_vain = 0;
         loop {
-            let (offer, too_low) = self.find_point(own, &idle).await;
+            let (offer, too_low, is_offered) = self.find_point(own, &idle).await;
             let Some(offer) = offer else {
                 if !idle.is_empty() {
                     idle.clear();
@@ -125,7 +130,18 @@ impl Join<'_> {
                     );
                     return Ok(());
                 }
-                let story = format!("no peer offers a point above height {} yet", self.above);
+                in_vain = if is_offered { in_vain + 1 } else { 0 };
+                // The others may be waiting like this one, and have a point only once it has gone on.
+                if in_vain > UNREACHED_MAX && self.begins.is_none() {
+                    tracing::info!("state sync: too few peers are ahead: going on block by block");
+                    return Ok(());
+                }
+                let who = if is_offered {
+                    "too few peers offer"
+                } else {
+                    "no peer offers"
+                };
+                let story = format!("{who} a point above height {} yet", self.above);
                 self.shown.tell(story.clone());
                 tracing::info!("state sync: {story}");
                 self.look_for_term().await?;
@@ -190,20 +206,21 @@ impl Join<'_> {
     }
 
     /// The best point, first of all that which an earlier start was at. And whether a point was passed over
-    /// because it lies too low for a validator whose last block is of the round `own`.
+    /// because it lies too low for a validator whose last block is of the round `own`; and whether any other is offered.
     async fn find_point(
         &self,
         own: Round,
         idle: &SortedSet<ValidatorIndex>,
-    ) -> (Option<Offer>, bool) {
-        let mut begun = Choice::new(self.faults);
+    ) -> (Option<Offer>, bool, bool) {
+        let mut begun = Choice::new(self.faults, self.start);
         let mut newest = begun.clone();
         if let Ok(Some(stored)) = Parts(self.tables).point() {
             let height = stored.certificate.header.height;
             self.offers(Some(height), own, idle, &mut begun).await;
         }
         let too_low = !begun.is_sure() && self.offers(None, own, idle, &mut newest).await;
-        (begun.best_or(newest), too_low)
+        let is_offered = newest.has_offers();
+        (begun.best_or(newest), too_low, is_offered)
     }
 
     /// Asks all peers, and waits for them a while after the first good answer. Says whether a point lies too low.
@@ -269,6 +286,9 @@ impl Join<'_> {
                 continue;
             }
             choice.note(index, point, place);
+            if height.is_none() && choice.reached().is_none() {
+                continue;
+            }
             let wait = if choice.is_sure() {
                 MORE_POINTS
             } else {

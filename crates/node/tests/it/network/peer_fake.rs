@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use quorate_consensus::InventoryPart;
 use quorate_crypto::identity::IdentitySecret;
 use quorate_ledger::StateChunk;
 use quorate_node::api::{
@@ -15,8 +16,8 @@ use quorate_rpc::peer::v1::consensus_service_client::ConsensusServiceClient;
 use quorate_rpc::peer::v1::{HelloRequest, HelloResponse};
 use quorate_sync::{CommitRecord, Point};
 use quorate_types::{
-    BlockRef, Certificate, ChainId, Committee, Epoch, FinalityShare, Hash32, Height, Member, Round,
-    ShardId, Signature, ThresholdKey, ValidatorIndex,
+    BlockRef, Certificate, ChainId, Committee, Epoch, FinalityShare, Hash32, Height, Member,
+    RandomRound, RandomShare, Round, ShardId, Signature, ThresholdKey, ValidatorIndex,
 };
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
@@ -59,6 +60,8 @@ pub(crate) struct Fake {
 
 #[derive(Default)]
 pub(crate) struct State {
+    /// The rounds of randomness that it has shares of.
+    pub(crate) random: Vec<u64>,
     pub(crate) blocks: BTreeMap<Round, Bytes>,
     pub(crate) executed: u64,
     pub(crate) certified: u64,
@@ -160,8 +163,17 @@ impl PeerSource for Fake {
     }
 
     /// As if it held blocks below round 100.
-    async fn inventory(&self, after: BlockRef, count: usize) -> Result<Vec<BlockRef>, ViewError> {
-        Ok(vec![after; count])
+    fn random_shares(&self) -> Vec<RandomShare> {
+        let state = self.state.lock().unwrap();
+        let share = |round: &u64| RandomShare {
+            round: RandomRound(*round),
+            signature: Signature([1; 48]),
+        };
+        state.random.iter().map(share).collect()
+    }
+
+    async fn inventory(&self, part: InventoryPart) -> Result<Vec<BlockRef>, ViewError> {
+        Ok(part.after.into_iter().collect())
     }
 
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {

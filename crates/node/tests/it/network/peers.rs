@@ -114,6 +114,16 @@ async fn a_subscription_cut_anywhere_goes_on_without_gaps() {
     assert_eq!(take(&mut stream, 1, 0).await.0, [block(rounds + 2)]);
 }
 
+#[tokio::test]
+async fn shares_of_randomness_come_in_whatever_order_they_are_made() {
+    let (server, client) = pair().await;
+    let mut stream = subscribe(&client, 1, 1).await.unwrap();
+    for (rounds, new) in [(vec![33, 34], 2), (vec![1, 33, 34], 1), (vec![34, 35], 1)] {
+        server.fake.change(|state| state.random = rounds);
+        take(&mut stream, 0, new).await;
+    }
+}
+
 /// A certificate helps a peer that has missed others' shares; one that has them needs a share, and would have to verify a certificate.
 #[tokio::test]
 async fn who_comes_back_gets_certificates_and_who_is_there_gets_shares() {
@@ -314,18 +324,27 @@ async fn fetches_are_checked_and_bounded() {
 }
 
 #[tokio::test]
-async fn an_inventory_begins_after_a_block() {
+async fn an_inventory_is_of_some_rounds_and_may_begin_after_a_block() {
     let (_server, mut client) = pair().await;
-    let request = |after| FetchInventoryRequest { after };
+    let request = |highest_round, after| FetchInventoryRequest {
+        lowest_round: 3,
+        highest_round,
+        after,
+    };
     let reference = |id: usize| v1::BlockRef {
         round: 5,
         author: Some(1),
         id: vec![1; id].into(),
     };
-    let told = client.fetch_inventory(request(Some(reference(32)))).await;
-    assert_eq!(told.unwrap().into_inner().blocks.len(), 4_096 * 42);
-    for after in [None, Some(reference(31))] {
-        let status = client.fetch_inventory(request(after)).await.unwrap_err();
+    let told = client
+        .fetch_inventory(request(3, Some(reference(32))))
+        .await;
+    assert_eq!(told.unwrap().into_inner().blocks.len(), 42);
+    for (highest, after) in [(2, None), (u64::MAX, None), (9, Some(reference(31)))] {
+        let status = client
+            .fetch_inventory(request(highest, after))
+            .await
+            .unwrap_err();
         assert_eq!(reason_of(&status), Some(ErrorReason::InvalidField));
     }
 }

@@ -17,7 +17,7 @@ use quorate_types::limits::{BLOCK_BYTES_MAX, PAYLOAD_BYTES_MAX, TRANSACTION_BYTE
 use quorate_types::{
     Block, BlockId, BlockRef, Certificate, Hash32, Height, Round, Signature, ValidatorIndex,
 };
-use quorate_validator::{BlsCryptography, Cryptography, Proposal};
+use quorate_validator::{BlsCryptography, Cryptography, InventoryPart, Proposal};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tonic::Code;
@@ -60,7 +60,7 @@ impl PeerSource for Flooder {
         Ok(found.map(|block| block.bytes().clone()).collect())
     }
 
-    async fn inventory(&self, _: BlockRef, _: usize) -> Result<Vec<BlockRef>, ViewError> {
+    async fn inventory(&self, _: InventoryPart) -> Result<Vec<BlockRef>, ViewError> {
         Ok(self.hidden.iter().map(Block::reference).collect())
     }
 

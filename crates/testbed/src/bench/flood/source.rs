@@ -12,7 +12,7 @@ use quorate_types::limits::{PAYLOAD_BYTES_MAX, TRANSACTION_BYTES_MAX};
 use quorate_types::{
     BlockId, BlockRef, Certificate, Hash32, Height, Round, Signature, ValidatorIndex,
 };
-use quorate_validator::{BlsCryptography, Cryptography, Proposal};
+use quorate_validator::{BlsCryptography, Cryptography, InventoryPart, Proposal};
 use tokio::sync::watch;
 
 /// How far ahead far rounds are: within what is taken from a stream.
@@ -156,7 +156,7 @@ impl PeerSource for Source {
         Ok(Vec::new())
     }
 
-    async fn inventory(&self, _: BlockRef, _: usize) -> Result<Vec<BlockRef>, ViewError> {
+    async fn inventory(&self, _: InventoryPart) -> Result<Vec<BlockRef>, ViewError> {
         Ok(Vec::new())
     }
 
