@@ -18,12 +18,13 @@ use quorate_rpc::peer::v1::{
 };
 use quorate_rpc::{ConvertError, Fault, fixed_bytes};
 use quorate_types::{CeremonyId, DealingHash, ValidatorIndex};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::{Mutex, oneshot, watch};
 use tonic::{Request, Response, Status};
 
 use crate::shared::{Event, Shared};
 use quorate_node::api::Drain;
 use quorate_node::net::PeerIdentity;
+use quorate_node::tasks;
 
 /// The one version of the protocol between members of a ceremony.
 pub const CEREMONY_VERSION: u32 = 1;
@@ -38,6 +39,8 @@ pub(crate) struct ExchangeApi {
     shared: Arc<Shared>,
     /// For each member, the number of its last subscription.
     subscriptions: Arc<[watch::Sender<u64>]>,
+    /// For each member: one of its greetings at a time is with the engine.
+    greetings: Arc<[Arc<Mutex<()>>]>,
     drain: Drain,
 }
 
@@ -46,6 +49,7 @@ impl ExchangeApi {
         let members = shared.ceremony.indices();
         Self {
             subscriptions: members.map(|_| watch::Sender::new(0)).collect(),
+            greetings: shared.ceremony.indices().map(|_| Arc::default()).collect(),
             shared,
             drain,
         }
@@ -71,6 +75,24 @@ impl ExchangeApi {
     }
 }
 
+/// Tells the engine what a member says of itself, and waits until that is noted.
+async fn note_greeting(
+    shared: &Shared,
+    from: ValidatorIndex,
+    held: u64,
+    complete: bool,
+) -> Result<(), oneshot::error::RecvError> {
+    let (noted, heard) = oneshot::channel();
+    shared.tell(Event::Claims { from, held, noted });
+    heard.await?;
+    if complete {
+        let (noted, durable) = oneshot::channel();
+        shared.tell(Event::Complete { from, noted });
+        durable.await?;
+    }
+    Ok(())
+}
+
 fn absent(field: &'static str) -> Fault {
     ConvertError::Missing { field }.into()
 }
@@ -91,15 +113,19 @@ impl CeremonyExchangeService for ExchangeApi {
         }
         let held = hello.held.ok_or_else(|| absent("held"))?;
         let complete = hello.complete.ok_or_else(|| absent("complete"))?;
-        let (noted, heard) = oneshot::channel();
-        let from = caller;
-        self.shared.tell(Event::Claims { from, held, noted });
-        heard.await.map_err(|_| Fault::shutting_down())?;
-        if complete {
-            let (noted, durable) = oneshot::channel();
-            self.shared.tell(Event::Complete { from, noted });
-            durable.await.map_err(|_| Fault::shutting_down())?;
-        }
+        let turn = self.greetings.get(caller.position());
+        let turn = Arc::clone(turn.ok_or_else(Fault::unauthenticated_peer)?);
+        let (turn, shared) = (turn.lock_owned().await, Arc::clone(&self.shared));
+        let (done, is_done) = oneshot::channel();
+        // It keeps its turn though the caller hangs up, as long as the engine's queue has something of it.
+        tasks::spawn(async move {
+            let _ = done.send(note_greeting(&shared, caller, held, complete).await);
+            drop(turn);
+        });
+        is_done
+            .await
+            .flatten()
+            .map_err(|_| Fault::shutting_down())?;
         Ok(Response::new(HelloResponse {
             version: CEREMONY_VERSION,
             held: Some(self.shared.held(caller)),

@@ -184,3 +184,20 @@ fn the_largest_entry_of_the_log_and_evidence_are_read_back() {
     let written = write_evidence(&evidence, &directory).unwrap();
     assert!(read_evidence(&directory) == [(DEALER, written)]);
 }
+
+#[tokio::test]
+async fn who_greets_and_hangs_up_fills_no_queue() {
+    let ceremony = Arc::new(ceremony());
+    let (dealer, mut told, _) = member(&ceremony, DEALER);
+    let api = ExchangeApi::new(dealer, Drain::default());
+    let channel = Calls::default().connect(Routes::new(api.into_server()), READER);
+    let (reader, _told, _) = member(&ceremony, READER);
+    for _ in 0..10 {
+        let peer = Peer::new(DEALER, channel.clone(), Arc::clone(&reader));
+        let _ = timeout(Duration::from_millis(20), peer.follow()).await;
+    }
+    let peer = Peer::new(DEALER, channel, reader);
+    tokio::spawn(peer.follow());
+    let first = timeout(HANG, told.recv()).await.unwrap();
+    assert!(matches!(first, Some(Event::Claims { .. })) && told.is_empty());
+}

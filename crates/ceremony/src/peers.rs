@@ -21,13 +21,13 @@ use tonic::{Status, Streaming};
 use crate::exchange::CEREMONY_VERSION;
 use crate::shared::{Event, Fetch, Order, Shared};
 use quorate_node::api::ConnectionState;
-use quorate_node::net::PEER_MESSAGE_BYTES_MAX;
+use quorate_node::net::{PEER_MESSAGE_BYTES_MAX, Patience};
 
 /// First pause before a broken connection is tried again; doubles up to [`RETRY_MOST`].
 const RETRY_FIRST: Duration = Duration::from_millis(50);
 /// Longest pause before a broken connection is tried again.
 const RETRY_MOST: Duration = Duration::from_secs(2);
-/// How long one call may take before the connection is given up.
+/// How long one call may take at first: see [`Patience`].
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause before the next member is asked for a dealing.
 const FETCH_PAUSE: Duration = Duration::from_millis(200);
@@ -43,6 +43,7 @@ pub(crate) struct Peer {
     client: CeremonyExchangeServiceClient,
     shared: Arc<Shared>,
     room: Arc<Semaphore>,
+    patience: Arc<Patience>,
     /// The next position to read in its outbox.
     position: u64,
     /// Whether it gave the roots of its dealing's points.
@@ -56,7 +57,7 @@ enum PeerError {
     Status(#[from] Box<Status>),
     #[error("it runs another ceremony: {0}")]
     OtherCeremony(CeremonyId),
-    #[error("no answer in {} s", CALL_TIMEOUT.as_secs())]
+    #[error("no answer in time")]
     Timeout,
     #[error("it ended the stream")]
     Ended,
@@ -79,6 +80,7 @@ impl Peer {
             client,
             shared,
             room: Arc::new(Semaphore::new(QUEUE_PER_PEER)),
+            patience: Arc::new(Patience::new(CALL_TIMEOUT)),
             position: 0,
             gave_roots: false,
         }
@@ -173,7 +175,9 @@ impl Peer {
             build_version: env!("CARGO_PKG_VERSION").to_owned(),
             complete: Some(complete),
         };
-        let answer = call(self.client.hello(request)).await?.into_inner();
+        let answer = call(&self.patience, self.client.hello(request))
+            .await?
+            .into_inner();
         let from = self.index;
         if let Some(held) = answer.held {
             let (noted, heard) = oneshot::channel();
@@ -191,7 +195,9 @@ impl Peer {
             ceremony_id: self.ceremony(),
             from_position: Some(self.position),
         };
-        Ok(call(self.client.subscribe(request)).await?.into_inner())
+        Ok(call(&self.patience, self.client.subscribe(request))
+            .await?
+            .into_inner())
     }
 
     async fn take(&mut self, message: SubscribeResponse) -> Result<(), PeerError> {
@@ -238,7 +244,7 @@ impl Peer {
             dealer: Some(dealer.0.into()),
             hash: Bytes::copy_from_slice(hash.as_ref()),
         };
-        let answer = call(self.client.fetch_dealing(request)).await;
+        let answer = call(&self.patience, self.client.fetch_dealing(request)).await;
         let dealing = match answer {
             Ok(answer) => answer.into_inner().dealing,
             Err(error) => {
@@ -258,8 +264,11 @@ impl Peer {
 }
 
 /// Waits for an answer, but not for ever.
-async fn call<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, PeerError> {
-    match tokio::time::timeout(CALL_TIMEOUT, answer).await {
+async fn call<T>(
+    patience: &Patience,
+    answer: impl Future<Output = Result<T, Status>>,
+) -> Result<T, PeerError> {
+    match patience.wait(answer).await {
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(status)) => Err(other_ceremony(&status)
             .map_or_else(|| Box::new(status).into(), PeerError::OtherCeremony)),

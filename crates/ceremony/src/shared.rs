@@ -27,7 +27,7 @@ pub(crate) enum Event {
         message: Message,
         _room: OwnedSemaphorePermit,
     },
-    /// A peer said how much it holds of the own outbox. Who asks waits, so that nobody can fill this queue.
+    /// A peer said how much it holds of the own outbox. One of each peer waits at a time, so that nobody can fill this queue.
     Claims {
         from: ValidatorIndex,
         held: u64,

@@ -29,6 +29,8 @@ pub struct Choice {
     faults: usize,
     start: Height,
     offers: BTreeMap<Height, Offer>,
+    /// How far each peer says it has come.
+    claims: BTreeMap<ValidatorIndex, Height>,
 }
 
 impl Choice {
@@ -39,11 +41,13 @@ impl Choice {
             faults,
             start,
             offers: BTreeMap::new(),
+            claims: BTreeMap::new(),
         }
     }
 
     /// Notes a peer's one answer, which was verified.
     pub fn note(&mut self, peer: ValidatorIndex, point: Point, place: Place) {
+        self.note_certified(peer, place.header.height);
         let offer = self.offers.entry(place.header.height).or_insert(Offer {
             point,
             place,
@@ -52,27 +56,31 @@ impl Choice {
         offer.peers.push(peer);
     }
 
+    /// Notes that a peer has the certificate of a height, whatever it offers.
+    pub fn note_certified(&mut self, peer: ValidatorIndex, height: Height) {
+        let claim = self.claims.entry(peer).or_insert(height);
+        *claim = height.max(*claim);
+    }
+
     /// Whether an honest member is among those who offer some point.
     #[must_use]
     pub fn is_sure(&self) -> bool {
         self.offers.values().any(|it| it.peers.len() > self.faults)
     }
 
-    /// Whether anybody offers a point.
+    /// The heights of the points, the highest first.
     #[must_use]
-    pub fn has_offers(&self) -> bool {
-        !self.offers.is_empty()
+    pub fn heights(&self) -> Vec<Height> {
+        self.offers.keys().rev().copied().collect()
     }
 
     /// The highest point that an honest member has reached; else that at which the term begins, if it is offered.
     #[must_use]
     pub fn reached(&self) -> Option<Height> {
-        let mut peers = 0;
-        let reached = self.offers.iter().rev().find(|(height, offer)| {
-            peers += offer.peers.len();
-            peers > self.faults || **height <= self.start
-        });
-        reached.map(|(height, _)| *height)
+        self.offers.keys().rev().copied().find(|height| {
+            let peers = self.claims.values().filter(|claim| *claim >= height);
+            peers.count() > self.faults || *height <= self.start
+        })
     }
 
     /// The highest point that an honest member is sure to offer; else the one that is [`Choice::reached`].

@@ -404,6 +404,10 @@ impl Validator {
 
     /// Leaves out of transactions that waited before a restart those that it will give back from the log, as it may have before.
     pub fn leave_out_owed(&self, waiting: &mut Vec<Bytes>) {
+        // Whoever is lost gives nothing back.
+        if self.told_lost || self.guard.is_lost() {
+            return;
+        }
         for effect in self.own_blocks.owed() {
             if let Effect::Reclaim { transactions, .. } = effect {
                 let owed: BTreeSet<Bytes> = transactions.into_iter().collect();

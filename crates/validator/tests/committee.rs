@@ -492,7 +492,7 @@ fn net_paced<'a>(
 }
 
 #[test]
-fn own_blocks_that_were_output_before_a_restart_are_forgotten_in_time() {
+fn own_blocks_that_were_output_before_a_restart_do_not_wait() {
     let (committee, keys) = committee();
     let mut net = net(&committee, &keys);
     net.run_until(Height(30));
@@ -501,7 +501,10 @@ fn own_blocks_that_were_output_before_a_restart_are_forgotten_in_time() {
     net.greet(1);
     net.stream_finality_again(1);
     let recovered = net.members[1].validator.own_waiting();
-    assert!(recovered > 20, "the log gives them all back: {recovered}");
+    assert!(
+        recovered < 12,
+        "though the log gives them all back: {recovered}"
+    );
     let last = net.members[1].validator.status().round;
     let mut height = Height(30);
     while net.members[1].validator.status().gc_round <= last {

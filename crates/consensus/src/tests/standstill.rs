@@ -83,10 +83,10 @@ impl World {
         }
     }
 
-    fn recover(&mut self, holder: u16, block: &VerifiedBlock) {
+    fn recover(&mut self, holder: u16, block: &VerifiedBlock) -> Vec<Effect> {
         self.logs[usize::from(holder)].push(block.clone());
         let (source, block) = (Source::Recovered, block.clone());
-        self.step(holder, Input::Block { source, block });
+        self.step(holder, Input::Block { source, block })
     }
 
     fn step(&mut self, at: u16, input: Input) -> Vec<Effect> {
@@ -111,7 +111,8 @@ impl World {
             if tenth % 10 == 0
                 && let Some(twin) = self.twins.pop()
             {
-                self.recover(A, &twin);
+                let out = self.recover(A, &twin);
+                self.carry_out(A, out, tells_inventory);
             }
             while let Some((at, input)) = self.queue.pop_front() {
                 let out = self.step(at, input);

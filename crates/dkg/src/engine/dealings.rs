@@ -9,6 +9,9 @@ use crate::io::{DealingName, Effect, Job, Record};
 use crate::member_set::MemberSet;
 use crate::message::{Message, MessageError};
 
+/// Most dealings of one claimed result that are asked for at a time: a liar names as many as there are members, and has none.
+const CLAIMED_AT_ONCE: usize = 4;
+
 impl Engine {
     /// Sends the own dealing. It is validated like any other, which also decrypts the own share of it.
     pub(super) fn dealt(&mut self, dealing: SignedDealing, out: &mut Vec<Effect>) {
@@ -131,16 +134,21 @@ impl Engine {
         }
     }
 
-    /// Asks for all dealings that were delivered, or are part of a claimed result, and are not here.
+    /// Asks for dealings that were delivered, or are part of a claimed result, and are not here.
     pub(super) fn request_bodies(&mut self, out: &mut Vec<Effect>) {
         let mut missing: Vec<DealingName> = Vec::new();
         if self.takes_part() {
             missing.extend(self.ceremony.indices().filter_map(|d| self.name_of(d)));
         }
-        let claimed = self.completion.claims().iter();
-        missing.extend(claimed.flat_map(|claim| claim.dealings.iter().copied()));
+        for claim in self.completion.claims() {
+            let lacking = claim
+                .dealings
+                .iter()
+                .filter(|name| !self.bodies.holds(name));
+            missing.extend(lacking.take(CLAIMED_AT_ONCE));
+        }
         for name in missing {
-            if self.bodies.holds(&name) {
+            if self.bodies.holds(&name) || self.bodies.asked(&name).is_some() {
                 continue;
             }
             let sources = self.sources(&name);

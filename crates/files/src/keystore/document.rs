@@ -151,7 +151,10 @@ impl Document {
                     message: hex::encode(sealed.message),
                 },
             },
-            description: format!("Quorate {}", public.kind()),
+            description: match public {
+                PublicKey::Identity(_) => "Quorate validator identity".to_owned(),
+                _ => format!("Quorate {}", public.kind()),
+            },
             pubkey: public.to_hex(),
             path: String::new(),
             uuid: uuid_text(uuid),

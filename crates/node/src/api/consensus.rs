@@ -71,6 +71,8 @@ struct Caller {
     subscription: watch::Sender<u64>,
     /// What its calls may cost.
     allowance: Allowance,
+    /// What its inventories may, apart: the blocks that one names are asked for at once.
+    inventories: Allowance,
     /// The highest round that was streamed to it: what comes again costs.
     streamed: AtomicU64,
 }
@@ -128,6 +130,7 @@ fn callers(committee: &Committee, traffic: Traffic) -> Arc<[Caller]> {
         place: Place::default(),
         subscription: watch::Sender::new(0),
         allowance: Allowance::new(traffic),
+        inventories: Allowance::new(traffic),
         streamed: AtomicU64::new(0),
     };
     committee.indices().map(caller).collect()
@@ -280,13 +283,15 @@ impl<S: PeerSource> ConsensusService for ConsensusApi<S> {
             highest: Round(request.highest_round),
             after: after.map_err(Fault::from)?,
         };
-        let allowance = &self.callers[peer.index.position()].allowance;
-        allowance.spend(rounds * self.callers.len() * SLOT_BYTES);
+        let allowance = &self.callers[peer.index.position()].inventories;
+        let admitted = allowance.admit((rounds + 1) * self.callers.len() * SLOT_BYTES);
+        admitted.map_err(Fault::too_much_traffic)?;
+        let named = self.source.inventory(part).await.map_err(Fault::from)?;
+        allowance.spend(named.len() * SLOT_BYTES);
         let mut blocks = Vec::new();
-        for block in self.source.inventory(part).await.map_err(Fault::from)? {
+        for block in named {
             block.encode(&mut blocks);
         }
-        allowance.spend(blocks.len());
         Ok(Response::new(FetchInventoryResponse {
             blocks: blocks.into(),
         }))

@@ -219,24 +219,24 @@ impl BlockIndex {
         let after = after.transpose()?.flatten();
         let mut first = BTreeMap::new();
         let mut note = |block: BlockRef, position: Position| {
-            if block.round <= part.highest && Some(position) > after {
+            if Some(position) > after {
                 first.insert(position, block);
                 if first.len() > INVENTORY_MAX {
                     first.pop_last();
                 }
             }
-            block.round <= part.highest
         };
         // First, for positions are taken from here only once they are in the tables.
         let recent = self
             .recent
             .read()
             .expect("no thread panics while it holds the index");
-        for (block, position) in recent.positions.range(lowest_at(part.lowest)..) {
+        let unwritten = recent.positions.range(lowest_at(part.lowest)..);
+        for (block, position) in unwritten.take_while(|(block, _)| block.round <= part.highest) {
             note(*block, *position);
         }
         drop(recent);
-        each_stored(tables, part.lowest, &mut note)?;
+        each_stored(tables, part.lowest..=part.highest, &mut note)?;
         Ok(first.into_values().collect())
     }
 

@@ -7,7 +7,7 @@
 mod questions;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,6 +23,7 @@ use quorate_types::{
     Block, Certificate, Decode, FinalityShare, Height, RandomShare, Round, ValidatorIndex,
 };
 use quorate_validator::{FINALITY_WINDOW, Greeting, Input};
+use tokio::time::error::Elapsed;
 use tokio_util::sync::CancellationToken;
 use tonic::Streaming;
 use tonic::transport::Channel;
@@ -33,14 +34,14 @@ use super::rival::Word;
 use super::shared::{Shared, Window};
 use crate::journey::{self, Step};
 use crate::metrics::PeerLabel;
-use crate::net::{Allowance, Traffic, peer_client};
+use crate::net::{Allowance, Patience, Traffic, peer_client};
 
 /// First pause before a broken stream is opened again; doubles up to [`RETRY_MOST`].
 const RETRY_FIRST: Duration = Duration::from_millis(50);
 /// Longest pause before a broken stream is opened again.
 const RETRY_MOST: Duration = Duration::from_secs(2);
 /// How long a greeting, a subscription or a fetch may take at first: see [`Patience`].
-const ANSWER_TIMEOUT_MS: u64 = 5_000;
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Most blocks of one round in a peer's stream. One is what honest members send; a second convicts the peer.
 const BLOCKS_PER_ROUND_MAX: u32 = 2;
 /// Most entries of one message: a mebibyte of the smallest blocks, and the most heights, have fewer. The rest of a message
@@ -64,23 +65,6 @@ pub(crate) struct Peer {
     patience: Arc<Patience>,
 }
 
-/// How long this peer's answers are waited for. It doubles whenever that was too short and never shrinks: progress rests on no
-/// bound, so whatever a slow link takes is waited for in the end. A connection that breaks ends the wait at once.
-struct Patience(AtomicU64);
-
-impl Patience {
-    /// The answer, if it comes in time.
-    async fn wait<T>(&self, answer: impl Future<Output = T>) -> Result<T, StreamError> {
-        let millis = self.0.load(Ordering::Relaxed);
-        let answer = tokio::time::timeout(Duration::from_millis(millis), answer).await;
-        answer.map_err(|_| {
-            self.0
-                .fetch_max(millis.saturating_mul(2), Ordering::Relaxed);
-            StreamError::Timeout
-        })
-    }
-}
-
 /// How far one stream has been read.
 struct Reading {
     /// The lowest round whose block may come next.
@@ -97,7 +81,7 @@ enum StreamError {
     #[error("{0}")]
     Status(#[from] Box<tonic::Status>),
     #[error("timed out")]
-    Timeout,
+    Timeout(#[from] Elapsed),
     #[error("the peer ended the stream")]
     Ended,
     #[error("the peer broke a rule: {reason}: {detail}")]
@@ -141,7 +125,7 @@ impl Peer {
             inbox,
             version: String::new(),
             allowance: Arc::new(Allowance::new(Traffic::default())),
-            patience: Arc::new(Patience(AtomicU64::new(ANSWER_TIMEOUT_MS))),
+            patience: Arc::new(Patience::new(ANSWER_TIMEOUT)),
         }
     }
 
@@ -170,7 +154,7 @@ impl Peer {
                     pause = RETRY_MOST;
                 }
                 StreamError::Status(_)
-                | StreamError::Timeout
+                | StreamError::Timeout(_)
                 | StreamError::Ended
                 | StreamError::Rival => {
                     tracing::debug!(peer = %self.index, error = %ended, "stream ended");
@@ -537,19 +521,5 @@ mod tests {
         }
         assert_eq!(reason(&mut reading, 9), "taken");
         assert_eq!(reason(&mut reading, 8), "round_order", "taken before");
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn what_takes_long_is_waited_for_in_the_end() {
-        let patience = Patience(AtomicU64::new(ANSWER_TIMEOUT_MS));
-        let mut refused = 0;
-        while patience
-            .wait(tokio::time::sleep(Duration::from_secs(30)))
-            .await
-            .is_err()
-        {
-            refused += 1;
-        }
-        assert_eq!(refused, 3, "after 5, 10 and 20 seconds");
     }
 }

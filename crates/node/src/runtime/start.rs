@@ -265,6 +265,7 @@ impl Node {
         let tables = move || execution::run_tables(&tables, &shared_tables);
         threads.push(spawn("tables", Box::new(tables))?);
 
+        let has_waited = !waiting.is_empty();
         recovered.validator.leave_out_owed(&mut waiting);
         let has_own_blocks = recovered.validator.own_waiting() > 0;
         let mut effects = std::mem::take(&mut recovered.effects);
@@ -281,7 +282,9 @@ impl Node {
         let core = move || core::run(validator, inputs, &shared_core);
         threads.push(spawn(CORE, Box::new(core))?);
 
-        shared.submit_again(waiting, has_own_blocks).await;
+        if has_waited {
+            shared.submit_again(waiting, has_own_blocks).await;
+        }
         let mut servers = listeners.serve(&shared, &tls, &stop, &stop_requested).await;
         servers.extend(listen::follow_peers(peers, fetches, &shared, &stop));
         let backfill = sync::Backfill {

@@ -138,9 +138,6 @@ impl Shared {
         mut transactions: Vec<Bytes>,
         may_follow: bool,
     ) {
-        if transactions.is_empty() {
-            return;
-        }
         let shared = Arc::clone(self);
         let submitted = tasks::blocking(move || {
             waiting::clear(&shared.tables)?;

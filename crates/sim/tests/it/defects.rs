@@ -288,7 +288,7 @@ fn payload_that_is_not_proposed_again_is_caught_as_owed() {
 
 #[test]
 fn payload_that_is_given_back_twice_is_ordered_twice() {
-    let cause = with_fault(DriverFault::ReclaimTwice, SimOptions::new(4, 0..SEEDS));
+    let cause = with_fault(DriverFault::ReclaimTwice, silences(Leading::All, &[]));
     assert!(
         matches!(cause, Cause::Safety(Violation::OrderedTwice { .. })),
         "{cause:?}"

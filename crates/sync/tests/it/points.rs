@@ -333,4 +333,9 @@ fn a_point_that_an_honest_member_offers_goes_before_a_higher_one_and_one_that_wa
     assert_eq!(best(&[10], &[30, 20]), Some(10));
     assert_eq!(best(&[10, 10], &[20, 20]), Some(10));
     assert_eq!(best(&[], &[]), None);
+    let mut alone = choice(&chain, &[30]);
+    for (peer, height, reached) in [(0, 30, None), (1, 29, None), (1, 30, Some(Height(30)))] {
+        alone.note_certified(ValidatorIndex(peer), Height(height));
+        assert_eq!(alone.reached(), reached);
+    }
 }

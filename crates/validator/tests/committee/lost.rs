@@ -69,7 +69,7 @@ fn who_is_lost_writes_no_old_bound_at_a_checkpoint() {
     net.members[3].log = [&past, &Record::Lost]
         .map(|record| (record.kind(), record.payload()))
         .into();
-    net.restart(3, &committee);
+    net.restart_with(3, &committee, false);
     net.run_until(Height(CHECKPOINT_HEIGHTS + 5));
     let written = &net.members[3].log[2..];
     assert!(written.iter().any(|(kind, _)| *kind == Record::Lost.kind()));

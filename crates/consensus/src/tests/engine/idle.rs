@@ -42,8 +42,7 @@ fn whoever_is_ahead_ends_the_rest_of_others() {
             ..drawn()
         });
         assert_eq!(bench.engine.deadline(), Some(Timestamp(30_100)));
-        bench.take_round(&[2], 6);
-        let woken = bench.engine.deadline() <= Some(Timestamp(600));
+        let woken = !proposals(&bench.take_round(&[2], 6)).is_empty();
         assert_eq!(woken, mutation.is_none(), "{mutation:?}");
     }
 }

@@ -214,7 +214,7 @@ fn random_message(committee: &Committee, heard: &Message, rng: &mut ChaCha20Rng)
 }
 
 pub(crate) static FOUR: LazyLock<Arc<Committee>> = LazyLock::new(|| Arc::new(Committee::new(4)));
-static SEVEN: LazyLock<Arc<Committee>> = LazyLock::new(|| Arc::new(Committee::new(7)));
+pub(crate) static SEVEN: LazyLock<Arc<Committee>> = LazyLock::new(|| Arc::new(Committee::new(7)));
 static TEN: LazyLock<Arc<Committee>> = LazyLock::new(|| Arc::new(Committee::new(10)));
 
 /// As many liars as may be, chosen and told what to do by the seed.

@@ -9,7 +9,7 @@ use quorate_types::{
     DealingHash, Decode, Encode, IdentitySignature, Signature, TranscriptHash, ValidatorIndex,
 };
 
-use super::liars::FOUR;
+use super::liars::{FOUR, SEVEN};
 use super::work::{FakeWork, Work, set};
 use super::world::{Late, World};
 
@@ -326,4 +326,28 @@ fn messages_have_one_encoding() {
         }
     }
     assert!(Message::from_bytes(&[10]).is_err());
+}
+
+#[test]
+fn of_a_claimed_result_a_few_dealings_are_asked_for_at_a_time() {
+    let mut engine = Engine::new(SEVEN.ceremony.clone(), ME, Role::Member);
+    engine.step(Input::Start, &mut Vec::new());
+    let message = Message::Complete {
+        set: set([0, 1, 2, 3, 4, 5, 6]),
+        hashes: vec![DealingHash([9; 32]); 7],
+        certificate: Signature([0; Signature::LENGTH]),
+    };
+    let (from, position, mut out) = (PEER, 0, Vec::new());
+    engine.step(
+        Input::Received {
+            from,
+            position,
+            message,
+        },
+        &mut out,
+    );
+    let asked = out
+        .iter()
+        .filter(|effect| matches!(effect, Effect::Fetch { .. }));
+    assert_eq!(asked.count(), 4);
 }

@@ -1,6 +1,6 @@
 //! The rows of the tables that say where blocks stand in the log.
 
-use std::ops::Bound;
+use std::ops::{Bound, RangeInclusive};
 
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::Position;
@@ -25,27 +25,28 @@ pub(super) const fn lowest_at(round: Round) -> BlockRef {
     }
 }
 
-/// Shows each block from a round on, ascending, as long as `visit` wants more.
+/// Shows each block of some rounds.
 pub(super) fn each_stored(
     tables: &Tables,
-    from: Round,
-    visit: &mut dyn FnMut(BlockRef, Position) -> bool,
+    rounds: RangeInclusive<Round>,
+    visit: &mut dyn FnMut(BlockRef, Position),
 ) -> Result<(), NodeError> {
-    let mut after = block_key(&lowest_at(from));
+    let mut after = block_key(&lowest_at(*rounds.start()));
+    let end = [&rounds.end().0.to_be_bytes()[..], &[0xff; 64]].concat();
     loop {
-        let bounds = (Bound::Excluded(&after[..]), Bound::Unbounded);
+        let bounds = (Bound::Excluded(&after[..]), Bound::Excluded(&end[..]));
         let mut rows = tables.range(BLOCKS, bounds, ROWS_AT_ONCE)?;
-        let read = |(key, position): &(Vec<u8>, Vec<u8>)| {
-            block_of_key(key).zip(Position::from_bytes(position))
-        };
-        let wants_more = rows
-            .iter()
-            .filter_map(read)
-            .all(|(block, position)| visit(block, position));
-        match rows.pop() {
-            Some((last, _)) if wants_more => after = last,
-            _ => return Ok(()),
+        for (key, position) in &rows {
+            if let (Some(block), Some(position)) =
+                (block_of_key(key), Position::from_bytes(position))
+            {
+                visit(block, position);
+            }
         }
+        let Some((last, _)) = rows.pop() else {
+            return Ok(());
+        };
+        after = last;
     }
 }
 
@@ -63,15 +64,18 @@ pub(crate) fn forget_beyond(
     end: Option<Position>,
 ) -> Result<(), NodeError> {
     let mut batch = Batch::new();
-    each_stored(tables, Round(0), &mut |block, position| {
-        if Some(position) > end {
-            batch.delete(BLOCKS, block_key(&block));
-            if block.author == me {
-                batch.delete(OWN_BLOCKS, block.round.0.to_be_bytes());
+    each_stored(
+        tables,
+        Round(0)..=Round(u64::MAX),
+        &mut |block, position| {
+            if Some(position) > end {
+                batch.delete(BLOCKS, block_key(&block));
+                if block.author == me {
+                    batch.delete(OWN_BLOCKS, block.round.0.to_be_bytes());
+                }
             }
-        }
-        true
-    })?;
+        },
+    )?;
     Ok(tables.commit(&batch)?)
 }
 

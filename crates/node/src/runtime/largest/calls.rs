@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_consensus::COIN_SHARES_MAX;
-use quorate_consensus::InventoryPart;
+use quorate_consensus::{INVENTORY_MAX, InventoryPart};
 use quorate_ledger::StateChunk;
 use quorate_rpc::peer::v1::envelope::Body;
 use quorate_rpc::peer::v1::{
-    FetchBlocksRequest, FetchCoinSharesRequest, GetCertificatesRequest, GetCommitsRequest,
-    GetPieceRequest, GetRandomnessRequest, GetStateChunkRequest, GetSyncPointRequest,
-    GetTermRequest, GetWithdrawalsRequest, HelloRequest, SubscribeRequest,
+    FetchBlocksRequest, FetchCoinSharesRequest, FetchInventoryRequest, GetCertificatesRequest,
+    GetCommitsRequest, GetPieceRequest, GetRandomnessRequest, GetStateChunkRequest,
+    GetSyncPointRequest, GetTermRequest, GetWithdrawalsRequest, HelloRequest, SubscribeRequest,
 };
 use quorate_sync::{CommitRecord, Point, Term, Withdrawal};
 use quorate_types::limits::{
@@ -125,8 +125,8 @@ impl PeerSource for Largest {
         Ok(found)
     }
 
-    async fn inventory(&self, part: InventoryPart) -> Result<Vec<BlockRef>, ViewError> {
-        Ok(part.after.into_iter().collect())
+    async fn inventory(&self, _: InventoryPart) -> Result<Vec<BlockRef>, ViewError> {
+        Ok(vec![PARENT; INVENTORY_MAX])
     }
 
     async fn coin_shares(&self, rounds: Vec<Round>) -> Result<Vec<Option<Signature>>, ViewError> {
@@ -254,6 +254,10 @@ async fn the_largest_answer_to_every_call_of_a_peer_is_read() {
     for block in blocks {
         Block::decode(block).unwrap();
     }
+
+    let named = peer.fetch_inventory(FetchInventoryRequest::default()).await;
+    let named = named.unwrap().into_inner().blocks;
+    assert_eq!(named, PARENT.to_bytes().repeat(INVENTORY_MAX));
 
     let wanted = FetchCoinSharesRequest {
         rounds: vec![u64::MAX; COIN_SHARES_MAX],

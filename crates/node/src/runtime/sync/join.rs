@@ -4,6 +4,8 @@
 //! a peer still offers the point. Nothing else in the store changes before the last step, which replaces state, checkpoint
 //! and place in the log in one transaction.
 
+mod search;
+
 use std::collections::VecDeque;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -15,15 +17,16 @@ use quorate_rpc::peer::v1::{GetCommitsRequest, GetStateChunkRequest, GetSyncPoin
 use quorate_store::disk::AnyDisk;
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::{Position, Wal};
-use quorate_sync::{Choice, CommitRecord, Download, Offer, Point, Request, Tail, Term, Trust};
+use quorate_sync::{CommitRecord, Download, Offer, Request, Tail, Term, Trust};
 use quorate_types::limits::COMMIT_BLOCKS_MAX;
 use quorate_types::{
-    Certificate, Decode, Epoch, Execution, Genesis, Height, Round, SortedSet, ValidatorIndex,
+    Certificate, Decode, Epoch, Execution, Genesis, Height, SortedSet, ValidatorIndex,
 };
 use quorate_validator::Carried;
 use tokio::task::JoinSet;
 use tonic::transport::Channel;
 
+use self::search::Found;
 use super::super::archive::{Archive, JoinedAt};
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
@@ -38,15 +41,11 @@ use crate::tasks;
 
 /// How long an answer may take before another peer is asked.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long to wait for f + 1 peers to offer the same point, once there is one to join at.
-const SURE_POINT: Duration = Duration::from_secs(3);
-/// How long to wait for further points then.
-const MORE_POINTS: Duration = Duration::from_millis(300);
 /// Pause before all peers are asked again.
 const PAUSE: Duration = Duration::from_secs(1);
 /// Times in a row that a peer may have nothing before it is taken not to have the point.
 const FAILURES_MAX: u32 = 3;
-/// Times in a row that points may be offered by too few peers before joining is given up.
+/// Times that points may be offered by too few peers before joining is given up.
 const UNREACHED_MAX: u32 = 10;
 /// Most bytes of an answer with commits: the longest one, whose references take 42 bytes each, with room to spare.
 const COMMITS_BYTES_MAX: usize = 42 * COMMIT_BLOCKS_MAX as usize + 4 * 1024 * 1024;
@@ -118,8 +117,18 @@ impl Join<'_> {
         let mut idle = SortedSet::new();
         let mut in_vain = 0;
         loop {
-            let (offer, too_low, is_offered) = self.find_point(own, &idle).await;
+            let Found {
+                offer,
+                too_low,
+                is_offered,
+            } = self.find_point(own, &idle).await;
             let Some(offer) = offer else {
+                in_vain += u32::from(is_offered);
+                // The others may be waiting like this one, and have a point only once it has gone on.
+                if in_vain > UNREACHED_MAX && self.begins.is_none() {
+                    tracing::info!("state sync: too few peers are ahead: going on block by block");
+                    return Ok(());
+                }
                 if !idle.is_empty() {
                     idle.clear();
                     continue;
@@ -128,12 +137,6 @@ impl Join<'_> {
                     tracing::info!(
                         "state sync: peers may still need blocks of this validator (round {own}): going on block by block"
                     );
-                    return Ok(());
-                }
-                in_vain = if is_offered { in_vain + 1 } else { 0 };
-                // The others may be waiting like this one, and have a point only once it has gone on.
-                if in_vain > UNREACHED_MAX && self.begins.is_none() {
-                    tracing::info!("state sync: too few peers are ahead: going on block by block");
                     return Ok(());
                 }
                 let who = if is_offered {
@@ -203,100 +206,6 @@ impl Join<'_> {
             .find(|(peer, _)| *peer == index)
             .expect("only peers offer points");
         client.clone()
-    }
-
-    /// The best point, first of all that which an earlier start was at. And whether a point was passed over
-    /// because it lies too low for a validator whose last block is of the round `own`; and whether any other is offered.
-    async fn find_point(
-        &self,
-        own: Round,
-        idle: &SortedSet<ValidatorIndex>,
-    ) -> (Option<Offer>, bool, bool) {
-        let mut begun = Choice::new(self.faults, self.start);
-        let mut newest = begun.clone();
-        if let Ok(Some(stored)) = Parts(self.tables).point() {
-            let height = stored.certificate.header.height;
-            self.offers(Some(height), own, idle, &mut begun).await;
-        }
-        let too_low = !begun.is_sure() && self.offers(None, own, idle, &mut newest).await;
-        let is_offered = newest.has_offers();
-        (begun.best_or(newest), too_low, is_offered)
-    }
-
-    /// Asks all peers, and waits for them a while after the first good answer. Says whether a point lies too low.
-    async fn offers(
-        &self,
-        height: Option<Height>,
-        own: Round,
-        idle: &SortedSet<ValidatorIndex>,
-        choice: &mut Choice,
-    ) -> bool {
-        let mut asking = JoinSet::new();
-        let peers = self.peers.iter();
-        for (index, client) in peers.filter(|(index, _)| !idle.contains(index)) {
-            let (index, mut client) = (*index, client.clone());
-            let request = GetSyncPointRequest {
-                height: height.map(|height| height.0),
-            };
-            asking.spawn(async move {
-                let answer = tokio::time::timeout(ANSWER_TIMEOUT, client.get_sync_point(request));
-                (index, answer.await)
-            });
-        }
-        let mut too_low = false;
-        let mut last_call: Option<tokio::time::Instant> = None;
-        loop {
-            let next = async {
-                match last_call {
-                    Some(at) => tokio::time::timeout_at(at, asking.join_next())
-                        .await
-                        .ok()
-                        .flatten(),
-                    None => asking.join_next().await,
-                }
-            };
-            let Some(answered) = next.await else {
-                return too_low;
-            };
-            let Ok((index, Ok(Ok(answer)))) = answered else {
-                continue;
-            };
-            let point = self.came(answer.into_inner().point);
-            let point = Point::from_bytes(&point);
-            let verified = point.map_err(|error| error.to_string()).and_then(|point| {
-                Ok((
-                    self.trust
-                        .point(&point)
-                        .map_err(|error| error.to_string())?,
-                    point,
-                ))
-            });
-            let (place, point) = match verified {
-                Ok(verified) => verified,
-                Err(error) => {
-                    tracing::warn!(peer = %index, error, "state sync: a peer's point is refused");
-                    continue;
-                }
-            };
-            if place.header.height <= self.above {
-                continue;
-            }
-            if own >= place.gc_round {
-                too_low = true;
-                continue;
-            }
-            choice.note(index, point, place);
-            if height.is_none() && choice.reached().is_none() {
-                continue;
-            }
-            let wait = if choice.is_sure() {
-                MORE_POINTS
-            } else {
-                SURE_POINT
-            };
-            let until = tokio::time::Instant::now() + wait;
-            last_call = Some(last_call.map_or(until, |at| at.min(until)));
-        }
     }
 
     /// Has all who offer a point keep it for a while, those that are not asked for anything meanwhile too.

@@ -99,6 +99,22 @@ async fn a_validator_that_missed_everything_joins_and_is_needed() {
     stop_all(seats).await;
 }
 
+/// It may be a liar, alone with certificates of heights that the others need this validator's shares for.
+#[tokio::test(flavor = "multi_thread")]
+async fn nobody_joins_where_one_peer_alone_has_come() {
+    let committee = Committee::new(39);
+    let mut seats = Vec::new();
+    for index in 0..3 {
+        seats.push(committee.start(index).await);
+    }
+    reach(&seats, 140).await;
+    stop_all(seats.split_off(1)).await;
+    seats.push(committee.join(3).await);
+    assert_eq!(seats[1].metric("quorate_sync_height").await, 0.0);
+    reach(&seats, 140).await;
+    stop_all(seats).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_validator_that_fell_behind_keeps_what_it_had() {
     let committee = Committee::executing(32, Execution::Ledger);

@@ -207,7 +207,8 @@ impl Hostile {
                     }
                 }
                 Effect::Commit(commit) => self.commit(at, commit.leader),
-                Effect::Store(_) | Effect::CoinKnown { .. } => {}
+                // Rounds take long here, and the scheduler alone says when a block comes.
+                Effect::Store(_) | Effect::CoinKnown { .. } | Effect::FetchInventory { .. } => {}
                 other => panic!("nothing is missing and nobody lies: {other:?}"),
             }
         }
