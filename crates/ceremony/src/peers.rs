@@ -1,10 +1,10 @@
 //! The outboxes that this member reads, and the dealings it asks for.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_dkg::{DEALING_BYTES_MAX, Input, Message, SignedDealing};
+use quorate_dkg::{DEALING_BYTES_MAX, DealingName, Input, Message, SignedDealing};
 use quorate_rpc::peer::v1::ceremony_exchange_service_client::CeremonyExchangeServiceClient;
 use quorate_rpc::peer::v1::{
     CeremonyExchangeServiceHelloRequest as HelloRequest,
@@ -12,7 +12,7 @@ use quorate_rpc::peer::v1::{
     CeremonyExchangeServiceSubscribeResponse as SubscribeResponse, FetchDealingRequest,
 };
 use quorate_rpc::{ErrorReason, metadata_of, reason_of};
-use quorate_types::{CeremonyId, CodecError, Decode, ValidatorIndex};
+use quorate_types::{CeremonyId, CodecError, Decode, SortedMap, ValidatorIndex};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tonic::transport::Channel;
@@ -44,6 +44,8 @@ pub(crate) struct Peer {
     shared: Arc<Shared>,
     room: Arc<Semaphore>,
     patience: Arc<Patience>,
+    /// That with each dealing apart: else a liar that answers for none would hold each up twice as long as the last.
+    fetching: Arc<Mutex<SortedMap<DealingName, Arc<Patience>>>>,
     /// The next position to read in its outbox.
     position: u64,
     /// Whether it gave the roots of its dealing's points.
@@ -81,6 +83,7 @@ impl Peer {
             shared,
             room: Arc::new(Semaphore::new(QUEUE_PER_PEER)),
             patience: Arc::new(Patience::new(CALL_TIMEOUT)),
+            fetching: Arc::default(),
             position: 0,
             gave_roots: false,
         }
@@ -244,7 +247,12 @@ impl Peer {
             dealer: Some(dealer.0.into()),
             hash: Bytes::copy_from_slice(hash.as_ref()),
         };
-        let answer = call(&self.patience, self.client.fetch_dealing(request)).await;
+        let patience = {
+            let mut fetching = self.fetching.lock().unwrap_or_else(PoisonError::into_inner);
+            let first = || Arc::new(Patience::new(CALL_TIMEOUT));
+            Arc::clone(fetching.entry(fetch.name).or_insert_with(first))
+        };
+        let answer = call(&patience, self.client.fetch_dealing(request)).await;
         let dealing = match answer {
             Ok(answer) => answer.into_inner().dealing,
             Err(error) => {

@@ -39,6 +39,8 @@ pub(crate) struct Bodies {
     /// Found invalid; the bytes are not kept.
     invalid: Vec<DealingName>,
     requests: SortedMap<DealingName, Request>,
+    /// Whose last answer had no dealing, or did not come in time.
+    failing: MemberSet,
 }
 
 impl Bodies {
@@ -125,7 +127,7 @@ impl Bodies {
     }
 
     /// Whom to ask next for a dealing that is missing, of those who should have it: one after another, and from the
-    /// beginning after the last. Nobody while an answer is outstanding.
+    /// beginning after the last; those last who have failed with any dealing. Nobody while an answer is outstanding.
     pub(crate) fn request(
         &mut self,
         name: DealingName,
@@ -141,7 +143,12 @@ impl Bodies {
         if sources.is_subset(request.asked) {
             request.asked = MemberSet::EMPTY;
         }
-        let next = sources.without(request.asked).iter().next()?;
+        let left = sources.without(request.asked);
+        let next = left
+            .without(self.failing)
+            .iter()
+            .chain(left.iter())
+            .next()?;
         request.asked.insert(next);
         request.outstanding = Some(next);
         Some(next)
@@ -153,6 +160,15 @@ impl Bodies {
             && request.outstanding == Some(from)
         {
             request.outstanding = None;
+        }
+    }
+
+    /// Notes whether a peer's answer had a dealing.
+    pub(crate) fn note_answer(&mut self, from: ValidatorIndex, has_dealing: bool) {
+        if has_dealing {
+            self.failing.remove(from);
+        } else {
+            self.failing.insert(from);
         }
     }
 
@@ -172,6 +188,17 @@ mod tests {
     use super::Bodies;
     use crate::member_set::MemberSet;
     use quorate_types::{DealingHash, ValidatorIndex};
+
+    #[test]
+    fn who_has_failed_with_one_dealing_is_asked_last_for_the_next() {
+        let (mut bodies, sources) = (Bodies::default(), [1, 2].map(ValidatorIndex));
+        for (hash, has_dealing, first) in [(1, false, 2), (2, true, 1)] {
+            bodies.note_answer(sources[0], has_dealing);
+            let name = (ValidatorIndex(0), DealingHash([hash; 32]));
+            let asked = bodies.request(name, sources.into_iter().collect());
+            assert_eq!(asked, Some(ValidatorIndex(first)));
+        }
+    }
 
     #[test]
     fn sources_are_asked_one_after_another_and_then_again() {

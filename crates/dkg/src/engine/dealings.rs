@@ -121,6 +121,7 @@ impl Engine {
         out: &mut Vec<Effect>,
     ) {
         self.bodies.denied(&name, from);
+        self.bodies.note_answer(from, dealing.is_some());
         let Some(dealing) = dealing.filter(|_| self.bodies.is_wanted(&name)) else {
             return;
         };

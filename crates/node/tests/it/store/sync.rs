@@ -1,6 +1,6 @@
 //! Validators that missed too much join at the tip, take part, and serve the history in time.
 
-use quorate_node::NodeError;
+use quorate_node::{Node, NodeError, StartOptions};
 use quorate_types::{Execution, Height};
 
 use super::committee::{Committee, Seat, stop_all, until, until_settled};
@@ -112,6 +112,18 @@ async fn nobody_joins_where_one_peer_alone_has_come() {
     seats.push(committee.join(3).await);
     assert_eq!(seats[1].metric("quorate_sync_height").await, 0.0);
     reach(&seats, 140).await;
+
+    // One that has lost its disk is the one that may fail: the peer is honest.
+    stop_all(seats.split_off(1)).await;
+    std::fs::remove_dir_all(committee.data_dir(3)).unwrap();
+    let how = StartOptions {
+        join: true,
+        lost_disk: true,
+        ..StartOptions::default()
+    };
+    let node = Node::start_how(committee.config(3), committee.secrets(3), how).await;
+    seats.push(Seat::new(node.unwrap()));
+    assert!(seats[1].metric("quorate_sync_height").await >= 128.0);
     stop_all(seats).await;
 }
 
