@@ -47,7 +47,7 @@
 //!   ancestors of any block. But whoever gets no further asks members what they hold (`inventory.rs`), and takes that in the order
 //!   of their logs. So they come here, make the same commit, and X is forgotten here too.
 //!
-//! That also brings back what had to be given up for want of room, and what waits behind questions that have no answer.
+//! That also brings back what had to be given up for want of room. The argument fails where liars fill a slot with twins first (ADR 0062).
 //!
 //! No rule of validity or of commits knows suspects. Two honest validators may suspect different members at different times; below a
 //! block that both hold they hold the same ancestors, which is all that the commit rule looks at. Rounds need a quorum of blocks, which
