@@ -155,3 +155,30 @@ fn what_the_log_does_not_have_yet_stays_in_memory() {
     assert!(!recent.blocks.contains_key(&seen.reference()));
     assert!(recent.bytes <= RECENT_BYTES_MAX, "{}", recent.bytes);
 }
+
+#[test]
+fn blocks_behind_the_end_of_the_log_are_noticed_and_forgotten() {
+    let disk = MemoryDisk::new();
+    let tables = Tables::open_on(&disk, "tables", &TablesOptions::new([1; 32])).unwrap();
+    let log = Log::default();
+    let index = index(&log);
+    // The own block is the last in the log, but its key is not the highest.
+    let blocks = [block(1, ME.0), block(2, 3), block(2, ME.0)];
+    for block in &blocks {
+        insert(&index, &log, block);
+    }
+    let mut batch = Batch::new();
+    let written = index.write_positions(&mut batch);
+    tables.commit(&batch).unwrap();
+    index.written(&written, Round(0));
+    let position = |at: usize| index.position(&tables, &blocks[at].reference()).unwrap();
+    assert!(!is_beyond(&tables, position(2)).unwrap());
+    let end = position(1);
+    assert!(is_beyond(&tables, end).unwrap());
+    forget_beyond(&tables, ME, end).unwrap();
+    assert!(!is_beyond(&tables, end).unwrap());
+    assert_eq!(
+        [0, 1, 2].map(|at| position(at).is_some()),
+        [true, true, false]
+    );
+}
