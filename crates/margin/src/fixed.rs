@@ -143,7 +143,7 @@ impl Fixed {
     }
 
     /// The exponential function: within 4 units of the last place for arguments that are not positive, and within
-    /// `2^-57` relatively for others. `None` if it is out of range, which it is from 43.7.
+    /// `2^-57` relatively for others. `None` if it is out of range, which it is from 43.3.
     ///
     /// The argument is `k ln 2 + r` with `r` at most `(ln 2) / 2` in magnitude, and `e^r` is a Taylor series.
     #[must_use]

@@ -18,12 +18,12 @@ pub(super) const DIGIT_BITS: usize = 5;
 /// Magnitudes of a signed digit other than zero.
 pub(super) const ENTRIES: usize = 1 << (DIGIT_BITS - 1);
 /// Digits of a scalar of 255 bits, with room for the last carry.
-const SCALAR_DIGITS: usize = 256usize.div_ceil(DIGIT_BITS);
+const SCALAR_DIGITS: usize = 257usize.div_ceil(DIGIT_BITS);
 
 /// A scalar's signed digits, lowest first, each in -16..16 and stored with 16 added.
 pub(super) type Digits = Zeroizing<Vec<u8>>;
 
-/// The signed digits of a little-endian number with at most `5 * count - 1` bits.
+/// The signed digits of a little-endian number with at most `5 * count - 2` bits: of one more, the largest would carry out of the last.
 pub(super) fn digits(words: &[u64], count: usize) -> Digits {
     // With 16 added at every digit, each window of the sum is its signed digit plus 16.
     let mut biased = Zeroizing::new([0u64; 5]);
@@ -190,7 +190,7 @@ comb!(
 impl G1Comb {
     /// The point times a secret number below two to the power of `bits`, which everybody knows.
     pub(crate) fn multiply_short(&self, secret: u64, bits: usize) -> G1Sum {
-        self.multiply_digits(&digits(&[secret], (bits + 1).div_ceil(DIGIT_BITS)))
+        self.multiply_digits(&digits(&[secret], (bits + 2).div_ceil(DIGIT_BITS)))
     }
 }
 
@@ -250,7 +250,7 @@ mod tests {
                     .to_point()
                     .is_identity()
             );
-            for bits in [1, 4, 5, 16, 37] {
+            for bits in 1..64 {
                 for number in
                     [0, 1, 16, 31, 0xaaaa_aaaa_aaaa, u64::MAX].map(|all| all & ((1 << bits) - 1))
                 {

@@ -20,7 +20,7 @@ use super::points::G1;
 use super::scalar::SecretScalar;
 
 /// Digits of a number of 128 bits, with room for the last carry.
-const HALF_DIGITS: usize = 129usize.div_ceil(DIGIT_BITS);
+const HALF_DIGITS: usize = 130usize.div_ceil(DIGIT_BITS);
 
 /// The multiples 1 to 16 of a point, as limbs.
 type Row = [[u64; sums::g1::WORDS]; ENTRIES];

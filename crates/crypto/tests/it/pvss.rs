@@ -91,6 +91,13 @@ fn honest_dealings_are_valid() {
     }
 }
 
+/// With 63 shares the blinds of the proof reach almost to the top of their bits.
+#[test]
+fn an_honest_dealing_with_the_largest_blinds_is_valid() {
+    let setup = Members::new(63, &[43]);
+    setup.validate(&[None], &setup.deal(&[None], 1)).unwrap();
+}
+
 #[test]
 fn roots_of_another_dealing_change_no_verdict() {
     let setup = Members::new(4, &[3, 2]);
