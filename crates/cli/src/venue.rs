@@ -6,6 +6,7 @@ mod courier;
 mod desk;
 mod endpoints;
 mod lookout;
+mod watched;
 
 use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
@@ -21,8 +22,9 @@ use quorate_files::genesis_file;
 use quorate_files::keystore::Passphrase;
 use quorate_settlement::Facts;
 use quorate_store::disk::OsDisk;
-use quorate_types::{AccountId, Genesis, RulesNumber};
-use quorate_venue::{Journal, Venue};
+use quorate_store::wal::WalError;
+use quorate_types::{AccountId, Blake3, DomainTag, Encode, Genesis, RulesNumber};
+use quorate_venue::{Journal, JournalError, State, Venue};
 use serde::Serialize;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, broadcast, mpsc, oneshot};
@@ -37,7 +39,8 @@ use connection::House;
 use courier::Courier;
 use desk::Desk;
 use endpoints::Endpoints;
-use lookout::{Lookout, Watched};
+use lookout::Lookout;
+use watched::Watched;
 
 /// Requests that wait for the venue; then connections wait.
 const INPUTS: usize = 4_096;
@@ -76,16 +79,9 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         .with_context(|| format!("cannot use {}", config.data_dir.display()))
         .or_fail(Kind::File)?;
     let _lock = lock(&config.data_dir)?;
-    let opened = Journal::open(disk, account.0);
-    let (journal, state, recovered) = opened
+    let (journal, state) = open_journal(disk, &facts, account)
         .with_context(|| format!("the journal in {}", config.data_dir.display()))
         .or_fail(Kind::File)?;
-    if recovered.stranded_records > 0 {
-        warn!(
-            records = recovered.stranded_records,
-            "the end of the journal was damaged: the chain knows what became of all trades, but orders may be missing"
-        );
-    }
     let (open_orders, trades_under_way) = (state.open_orders(), state.trades_under_way());
     let watched = Watched::new(state.accounts());
     let venue = Venue::new(facts, account, key, state);
@@ -112,6 +108,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
     let work = Desk {
         venue,
         journal,
+        watched: watched.clone(),
         news,
         batches,
     };
@@ -166,6 +163,34 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         .or_fail(Kind::ValidatorEnded)?;
     info!("stopped: orders and trades go on at the next start");
     Ok(())
+}
+
+/// Heights and batches in a journal mean something on one shard alone.
+fn open_journal(
+    disk: OsDisk,
+    facts: &Facts,
+    account: AccountId,
+) -> anyhow::Result<(Journal<OsDisk>, State)> {
+    let id = Blake3::new(DomainTag::Store)
+        .chain(facts.chain)
+        .chain(facts.shard.to_bytes())
+        .chain(account.0)
+        .finish();
+    let (journal, state, recovered) = Journal::open(disk, id).map_err(|error| match error {
+        JournalError::Log(WalError::ForeignStore { .. }) => {
+            anyhow!(
+                "it is of another chain, shard or account: give this venue a data_dir of its own"
+            )
+        }
+        error => error.into(),
+    })?;
+    if recovered.cut_bytes > 0 {
+        warn!(
+            bytes = recovered.cut_bytes,
+            "a write was cut from the end of the journal: after a crash nobody was told of it; without one the disk has damaged it"
+        );
+    }
+    Ok((journal, state))
 }
 
 impl Running {

@@ -31,6 +31,9 @@ pub enum JournalError {
     /// Records contradict each other.
     #[error(transparent)]
     Contradiction(#[from] Contradiction),
+    /// The state is gone that took the place of the first records.
+    #[error("the state that it begins with is damaged: what the venue has promised is not known")]
+    StateLost,
 }
 
 /// Writes a venue's records.
@@ -54,8 +57,9 @@ impl<D: Disk> Journal<D> {
     fn open_with(disk: D, options: WalOptions) -> Result<(Self, State, Recovered), JournalError> {
         let mut state = State::default();
         let mut failed = Ok(());
-        let mut since = 0;
+        let (mut since, mut has_state) = (0, false);
         let (log, recovered) = Wal::open(disk, options, |record| {
+            has_state |= record.kind == STATE;
             // Whole segments go, so steps are left before a state that speak of what is gone.
             if failed.is_ok() || record.kind == STATE {
                 since = if record.kind == STATE {
@@ -66,6 +70,9 @@ impl<D: Disk> Journal<D> {
                 failed = replay(&mut state, record.kind, record.payload);
             }
         })?;
+        if recovered.records < recovered.last.0 && !has_state {
+            return Err(JournalError::StateLost);
+        }
         failed?;
         let anew = None;
         Ok((Self { log, since, anew }, state, recovered))

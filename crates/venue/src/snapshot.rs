@@ -93,7 +93,8 @@ impl Encode for State {
 impl State {
     /// Whether its encoding stays within the bounds of decoding. One order that sweeps a book can make more trades for a while.
     pub(crate) fn can_be_read_back(&self) -> bool {
-        self.trades.len().max(self.due.len()) <= PAST_FILLS_MAX + OPEN_FILLS_MAX
+        let longest = u32::try_from(self.trades.len().max(self.due.len()));
+        longest.is_ok_and(|longest| longest <= most(PAST_FILLS_MAX + OPEN_FILLS_MAX))
     }
 }
 

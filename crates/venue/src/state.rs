@@ -88,6 +88,12 @@ impl State {
         self.loose.len() + batches.sum::<usize>()
     }
 
+    /// Whether an account has ever had an order here.
+    #[must_use]
+    pub fn is_client(&self, account: &AccountId) -> bool {
+        self.clients.contains_key(account)
+    }
+
     /// Whose orders rest, and whose trades are under way.
     #[must_use]
     pub fn accounts(&self) -> BTreeSet<AccountId> {

@@ -9,7 +9,7 @@ use futures_util::{SinkExt, StreamExt};
 use quorate_crypto::identity;
 use quorate_node::random;
 use quorate_settlement::SignedOrder;
-use quorate_types::{AccountId, ChainId, DomainTag, RejectCode, ShardId};
+use quorate_types::{AccountId, ChainId, DomainTag, ShardId};
 use quorate_venue::Refusal;
 use quorate_venue::message::{Answer, Call, Channel, Hello, Request, Told};
 use serde_json::{Value, json};
@@ -20,8 +20,8 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::{WebSocketStream, accept_async_with_config};
 
-use super::desk::{Answered, Input, News, Owner, Since};
-use super::lookout::Watched;
+use super::desk::{Answered, Input, News, Since};
+use super::watched::Watched;
 
 /// Most bytes of a request: an order takes some 600.
 const REQUEST_BYTES_MAX: usize = 16 * 1024;
@@ -236,18 +236,11 @@ impl Connection {
             let owner = answer.await.map_err(|_| Refusal::NotReady)?;
             sent.map_err(|_| Refusal::NotReady)?;
             match owner {
-                Some(Owner {
-                    key,
-                    has_line: true,
-                }) => break key,
-                _ if Instant::now() < end => sleep(LOOK).await,
-                known => {
-                    house.watched.remove(&account);
-                    let code = match known {
-                        Some(_) => RejectCode::BudgetExceeded,
-                        None => RejectCode::NoAccount,
-                    };
-                    return Err(code.into());
+                Ok(key) => break key,
+                Err(_) if Instant::now() < end => sleep(LOOK).await,
+                Err(refusal) => {
+                    let _ = house.desk.send(Input::Unwatch(account)).await;
+                    return Err(refusal);
                 }
             }
         };

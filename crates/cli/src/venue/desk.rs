@@ -6,12 +6,14 @@ use std::time::Duration;
 use quorate_node::time::unix_millis;
 use quorate_settlement::SignedOperation;
 use quorate_store::disk::OsDisk;
-use quorate_types::{AccountId, Hash32, Height, IdentityKey, Outcome, SortedMap};
+use quorate_types::{AccountId, Hash32, Height, IdentityKey, Outcome, RejectCode, SortedMap};
 use quorate_venue::message::{Channel, Request, Told, tell, tell_tickers};
 use quorate_venue::{Journal, JournalError, Refusal, Venue, View};
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 use tracing::warn;
+
+use super::watched::Watched;
 
 /// Most that is carried out before it is made durable.
 const GROUP: usize = 512;
@@ -30,19 +32,15 @@ pub(super) enum Input {
     /// Whoever begins to follow channels, or has missed what came after these numbers.
     CatchUp(Vec<Since>, oneshot::Sender<Vec<Told>>),
     /// Who owns an account that has a line with the venue.
-    Owner(AccountId, oneshot::Sender<Option<Owner>>),
+    Owner(AccountId, oneshot::Sender<Result<IdentityKey, Refusal>>),
+    /// Nobody could log in for an account: it need not be watched, unless it has ordered here.
+    Unwatch(AccountId),
     /// The chain certified what became of a batch.
     Settled(Hash32, Height, Outcome),
     /// The chain's newest state.
     View(Box<View>),
     /// Time passes.
     Tick,
-}
-
-/// The owner of an account.
-pub(super) struct Owner {
-    pub(super) key: IdentityKey,
-    pub(super) has_line: bool,
 }
 
 /// What is told to all connections at once.
@@ -52,6 +50,7 @@ pub(super) type News = Arc<Vec<Told>>;
 pub(super) struct Desk {
     pub(super) venue: Venue,
     pub(super) journal: Journal<OsDisk>,
+    pub(super) watched: Watched,
     pub(super) news: broadcast::Sender<News>,
     pub(super) batches: mpsc::Sender<Vec<SignedOperation>>,
 }
@@ -77,7 +76,7 @@ impl Desk {
             }
             let effects = self.venue.take_effects(now_ms);
             self.journal.append(&effects.records)?;
-            self.flush()?;
+            self.flush(&inputs)?;
             let mut news = tell(&effects);
             if let Some(market) = self.venue.market().filter(|_| has_seen) {
                 news.extend(tell_tickers(market, &mut tickers));
@@ -98,7 +97,7 @@ impl Desk {
                 let _ = self.batches.try_send(effects.batches);
             }
             self.journal.renew(self.venue.state())?;
-            self.flush()?;
+            self.flush(&inputs)?;
             let batches = self.venue.unheard();
             if std::mem::replace(&mut unheard, batches) < batches {
                 warn!(
@@ -118,12 +117,12 @@ impl Desk {
             }
             Input::CatchUp(channels, reply) => waiting.caught_up.push((reply, channels)),
             Input::Owner(account, reply) => {
-                let owner = self.venue.market().and_then(|market| {
-                    let key = market.account(&account)?.owner;
-                    let has_line = self.venue.has_line(account);
-                    Some(Owner { key, has_line })
-                });
-                let _ = reply.send(owner);
+                let _ = reply.send(self.owner(account));
+            }
+            Input::Unwatch(account) => {
+                if !self.venue.state().is_client(&account) {
+                    self.watched.remove(&account);
+                }
             }
             Input::Settled(operation, height, outcome) => {
                 self.venue.settle(operation, height, &outcome);
@@ -137,11 +136,20 @@ impl Desk {
         }
     }
 
-    /// Waits for room where there is none: until then nobody is told anything.
-    fn flush(&mut self) -> Result<(), JournalError> {
+    fn owner(&self, account: AccountId) -> Result<IdentityKey, Refusal> {
+        let market = self.venue.market().ok_or(Refusal::NotReady)?;
+        let key = market.account(&account).ok_or(RejectCode::NoAccount)?.owner;
+        match self.venue.has_line(account) {
+            true => Ok(key),
+            false => Err(RejectCode::BudgetExceeded.into()),
+        }
+    }
+
+    /// Waits for room where there is none, unless the venue is being stopped: until then nobody is told anything.
+    fn flush(&mut self, inputs: &mpsc::Receiver<Input>) -> Result<(), JournalError> {
         loop {
             match self.journal.flush() {
-                Err(error) if error.passes() => {
+                Err(error) if error.passes() && !inputs.is_closed() => {
                     warn!(%error, "waiting");
                     std::thread::sleep(PAUSE);
                 }

@@ -1,7 +1,6 @@
 //! Watches the market: its prices, and the accounts and lines of the venue's clients, all of it proved.
 
-use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::anyhow;
@@ -16,13 +15,13 @@ use quorate_types::{
     AccountId, BudgetKey, Encode, EntryKey, FeedId, Genesis, Height, InstrumentId, OrdersKey,
 };
 use quorate_venue::View;
-use quorate_venue::limits::ACCOUNTS_MAX;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tracing::warn;
 
 use super::desk::Input;
 use super::endpoints::{Endpoints, whole};
+use super::watched::Watched;
 
 /// How long prices and lines may be out of date when nothing is heard of them.
 const EVERY: Duration = Duration::from_secs(1);
@@ -32,42 +31,6 @@ const AT_ONCE: usize = 64;
 const PAGE: u32 = 1_000;
 /// Far more pages than a market has instruments for.
 const PAGES_MAX: usize = 64;
-
-/// Accounts that the venue must know, and whoever waits for a newer view.
-#[derive(Clone, Default)]
-pub(super) struct Watched {
-    accounts: Arc<Mutex<BTreeSet<AccountId>>>,
-    pub(super) wanted: Arc<Notify>,
-}
-
-impl Watched {
-    pub(super) fn new(accounts: impl IntoIterator<Item = AccountId>) -> Self {
-        Self {
-            accounts: Arc::new(Mutex::new(accounts.into_iter().collect())),
-            wanted: Arc::default(),
-        }
-    }
-
-    /// Has an account looked up. False if there are too many.
-    pub(super) fn add(&self, account: AccountId) -> bool {
-        let mut accounts = self.lock();
-        if !accounts.contains(&account) && accounts.len() >= ACCOUNTS_MAX {
-            return false;
-        }
-        accounts.insert(account);
-        self.wanted.notify_one();
-        true
-    }
-
-    pub(super) fn remove(&self, account: &AccountId) {
-        self.lock().remove(account);
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeSet<AccountId>> {
-        let accounts = self.accounts.lock();
-        accounts.expect("no thread panics while it holds the accounts")
-    }
-}
 
 pub(super) struct Lookout {
     pub(super) endpoints: Endpoints,

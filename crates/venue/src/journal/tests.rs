@@ -108,6 +108,23 @@ fn a_journal_opens_after_its_first_segments_are_gone() {
 }
 
 #[test]
+fn a_damaged_state_is_not_taken_for_an_empty_one() {
+    let mut desk = Desk::open(MemoryDisk::new());
+    // It is longer than a segment, and so stands in one of its own.
+    desk.trade(1_000);
+    desk.renew();
+    desk.journal.flush().unwrap();
+    let [segment] = &desk.disk.list().unwrap()[..] else {
+        panic!("all before it is gone");
+    };
+    assert!(desk.disk.flip_byte(segment, 10_000, 1));
+    for _ in 0..2 {
+        let opened = Journal::open(desk.disk.clone(), [1; 32]).map(drop);
+        assert!(matches!(opened, Err(JournalError::StateLost)), "{opened:?}");
+    }
+}
+
+#[test]
 fn a_state_waits_for_room_like_any_step() {
     let mut desk = Desk::open(MemoryDisk::new());
     desk.rest(true, 1);
@@ -123,7 +140,11 @@ fn a_state_waits_for_room_like_any_step() {
 fn many_trades_make_no_state_that_cannot_be_read() {
     const BATCH: usize = 16;
     let mut desk = Desk::open(MemoryDisk::new());
-    desk.trade(2 * (PAST_FILLS_MAX + OPEN_FILLS_MAX) + BATCH);
+    desk.trade(PAST_FILLS_MAX + OPEN_FILLS_MAX + BATCH);
+    desk.renew();
+    assert!(desk.journal.anew.is_some(), "a few above the limit");
+    desk.assert_opens_again();
+    desk.trade(PAST_FILLS_MAX + OPEN_FILLS_MAX);
     desk.renew();
     desk.assert_opens_again();
     desk.batch(0, BATCH);
