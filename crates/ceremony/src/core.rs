@@ -257,15 +257,16 @@ impl Core {
     }
 
     fn append(&mut self, entry: &Entry) -> Result<(), CeremonyError> {
-        self.dirty = true;
-        match self.log.append(entry) {
+        let appended = match self.log.append(entry) {
             // Replaying peers at full speed can fill the buffer.
             Err(WalError::BufferFull { .. }) => {
                 self.flush()?;
-                Ok(self.log.append(entry)?)
+                self.log.append(entry)
             }
-            appended => Ok(appended?),
-        }
+            appended => appended,
+        };
+        self.dirty = true;
+        Ok(appended?)
     }
 
     /// Makes what was appended durable, waiting while the disk is full or no file can be opened, and then shows it.
