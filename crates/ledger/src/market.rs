@@ -9,6 +9,7 @@ mod accounts;
 mod admission;
 mod prepare;
 mod run;
+mod unpaid;
 mod waiting;
 
 use std::sync::{Arc, Mutex};

@@ -13,6 +13,7 @@ mod desk;
 mod entries;
 mod ethereum;
 mod expiry;
+mod foresight;
 mod funding;
 mod genesis;
 mod governance;

@@ -183,8 +183,8 @@ reject_codes! {
     OtherEpoch = 1009, "for another epoch";
     /// Something before it in its block is signed or certified falsely, so that nothing after it counts.
     FalseBlock = 1010, "something before it in its block has a false signature or certificate";
-    /// Nobody signs it, and the same was done for the same account in this round.
-    DoneAlready = 1011, "done for the same account in this round already";
+    /// Nobody signs it, and the same was done for the same account in this round, or waits in another envelope.
+    DoneAlready = 1011, "the same was done in this round, or waits already";
     /// It brings rules that too few members' programs know.
     UnknownRules = 1012, "it brings rules that too few members' programs know";
     /// An account does not exist.

@@ -6,8 +6,6 @@
 //! learns for each account whether everything is sure to hold, at the present prices: by the same function of margin that
 //! judges when it is executed.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_margin::{Change, Verdict};
 use quorate_settlement::{Body, Market, Outlook, Reasons, Rehearsed, SignedOperation, Signer};
 use quorate_types::{
@@ -16,6 +14,7 @@ use quorate_types::{
 };
 
 use super::prepare::{PreparedOperation, passing};
+use super::unpaid::Unpaid;
 use super::waiting::{PendingLanes, Place, Waiting};
 use super::{Prepared, SharedMarket};
 use crate::admission::{
@@ -23,7 +22,6 @@ use crate::admission::{
     has_room, require_room,
 };
 use crate::ledger::Execution;
-use crate::signatures::GROUP_SIGNED_MAX;
 use crate::state::Snapshot;
 
 /// An operation of this chain whose signatures are all good; or, on a market among other shards, a transaction that concerns these. Made without any lock, so that signatures are verified on
@@ -132,53 +130,7 @@ pub struct MarketAdmission {
     deliveries: Deliveries,
     reservations: Reservations,
     waiting: Waiting,
-    /// Pending operations that a group signed: no more than fit one block.
-    group_signed: BTreeSet<TransactionId>,
-    unsigned: Unsigned,
-}
-
-/// Pending operations that nobody signed, and so nobody pays for: one of a kind for each account, and few besides.
-#[derive(Clone, Debug, Default)]
-struct Unsigned {
-    /// With what they ask for, if that is about an account.
-    pending: BTreeMap<TransactionId, Option<Asked>>,
-    asked: BTreeSet<Asked>,
-}
-
-/// A kind of operation and the account that it is about.
-type Asked = (&'static str, AccountId);
-
-impl Unsigned {
-    fn reserve(
-        &self,
-        body: &Body,
-        limits: &AdmissionLimits,
-    ) -> Result<Option<Asked>, AdmissionError> {
-        let asked = body.asked_of().map(|account| (body.name(), account));
-        let (count, limit) = match asked {
-            // Its own id will never have a receipt.
-            Some(asked) if self.asked.contains(&asked) => {
-                return Err(RejectCode::DoneAlready.into());
-            }
-            Some(_) => (self.asked.len(), limits.total / 4),
-            None => (self.pending.len() - self.asked.len(), GROUP_SIGNED_MAX),
-        };
-        if count >= limit {
-            return Err(AdmissionError::Full { limit });
-        }
-        Ok(asked)
-    }
-
-    fn add(&mut self, id: TransactionId, asked: Option<Asked>) {
-        self.asked.extend(asked);
-        self.pending.insert(id, asked);
-    }
-
-    fn remove(&mut self, id: &TransactionId) {
-        if let Some(Some(asked)) = self.pending.remove(id) {
-            self.asked.remove(&asked);
-        }
-    }
+    unpaid: Unpaid,
 }
 
 impl MarketAdmission {
@@ -197,8 +149,7 @@ impl MarketAdmission {
             deliveries: Deliveries::default(),
             reservations: Reservations::default(),
             waiting: Waiting::default(),
-            group_signed: BTreeSet::new(),
-            unsigned: Unsigned::default(),
+            unpaid: Unpaid::default(),
         }
     }
 
@@ -249,19 +200,10 @@ impl MarketAdmission {
                 return Ok(Vec::new());
             }
         };
-        let is_group_signed = prepared.is_group_signed();
-        if is_group_signed && self.group_signed.len() >= GROUP_SIGNED_MAX {
-            return Err(AdmissionError::Full {
-                limit: GROUP_SIGNED_MAX,
-            });
-        }
         let signed = prepared.signed();
-        let is_unsigned = signed.operation.signers.is_empty() && !is_group_signed;
-        let unsigned = is_unsigned.then(|| {
-            let body = &signed.operation.body;
-            self.unsigned.reserve(body, &self.limits)
-        });
-        let unsigned = unsigned.transpose()?;
+        let unpaid = self
+            .unpaid
+            .claim(&signed.operation, now_round, &self.limits)?;
         if signed.operation.valid_until_round < now_round {
             return Err(RejectCode::Expired.into());
         }
@@ -281,11 +223,8 @@ impl MarketAdmission {
                 self.waiting.add(rehearsed.account, place, change);
             }
         }
-        if is_group_signed {
-            self.group_signed.insert(id);
-        }
-        if let Some(asked) = unsigned {
-            self.unsigned.add(id, asked);
+        if let Some(claim) = unpaid {
+            self.unpaid.add(id, claim);
         }
         Ok(outlooks)
     }
@@ -361,8 +300,7 @@ impl MarketAdmission {
                         self.deliveries.remove(&receipt.transaction);
                         self.reservations.remove(&receipt.transaction, next);
                         self.waiting.remove(&receipt.transaction);
-                        self.group_signed.remove(&receipt.transaction);
-                        self.unsigned.remove(&receipt.transaction);
+                        self.unpaid.remove(&receipt.transaction);
                     }
                 }
             }
@@ -387,8 +325,7 @@ impl MarketAdmission {
             self.reservations.remove(id, next);
         });
         self.waiting.remove(id);
-        self.group_signed.remove(id);
-        self.unsigned.remove(id);
+        self.unpaid.remove(id);
     }
 
     /// What an operation would change in the margin of its principals; `None` where that depends on what is pending.
@@ -405,7 +342,7 @@ impl MarketAdmission {
                     self.reservations.of(account).is_some() || self.waiting.has(account)
                 };
                 let waits = principals.iter().any(is_busy)
-                    || (signed.operation.body.is_group_signed() && !self.group_signed.is_empty());
+                    || self.unpaid.may_mend(market, &signed.operation.body, code);
                 if !waits {
                     return Err(code);
                 }
@@ -472,6 +409,9 @@ impl MarketAdmission {
             match account {
                 Some(_) if opens => return Err(RejectCode::AccountExists),
                 None if !opens => return Err(RejectCode::NoAccount),
+                None if operation.body.opens() != Some(signer.account) => {
+                    return Err(RejectCode::KeyScope);
+                }
                 None if signer.lane != 0 => return Err(RejectCode::BadSequence),
                 _ => {}
             }

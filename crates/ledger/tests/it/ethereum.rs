@@ -1,5 +1,6 @@
 //! A market with a vault on Ethereum: what reaches the chain's state, what a validator takes into its pool, and chains without a vault.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use quorate_ethereum::Deposit;
@@ -141,11 +142,14 @@ fn a_validator_takes_in_what_counts_and_nothing_else() {
     let news = world.update();
     let of = (world.ledger.snapshot(), world.ledger.market().unwrap());
     let limits = AdmissionLimits::default();
-    let mut admission = MarketAdmission::new(ValidatorIndex(2), of, limits);
-    let mut offer = |world: &World, signed: &SignedOperation| -> Result<(), AdmissionError> {
+    let admission = RefCell::new(MarketAdmission::new(ValidatorIndex(2), of, limits));
+    let offer = |world: &World, signed: &SignedOperation| -> Result<(), AdmissionError> {
         let (bytes, snapshot) = (signed.to_bytes(), world.ledger.snapshot());
         let (_, authentic) = AuthenticatedOperation::batch([bytes.as_slice()], &snapshot).remove(0);
-        admission.reserve(&authentic?, Round(1)).map(drop)
+        admission
+            .borrow_mut()
+            .reserve(&authentic?, Round(1))
+            .map(drop)
     };
     let refused = |code| Err(AdmissionError::Rejected(code));
     let mut forged = news.clone();
@@ -158,8 +162,11 @@ fn a_validator_takes_in_what_counts_and_nothing_else() {
     assert_eq!(early, refused(RejectCode::EthereumProof));
     assert_eq!(offer(&world, &news), Ok(()));
     assert_eq!(codes(&world.run(std::slice::from_ref(&news))), [None]);
-    let mut again = news;
+    let mut again = news.clone();
     again.operation.max_fee = 0;
+    assert_eq!(offer(&world, &again), refused(RejectCode::DoneAlready));
+    let id = TransactionId(news.operation.id().0);
+    admission.borrow_mut().dropped(&id);
     assert_eq!(offer(&world, &again), refused(RejectCode::EthereumKnown));
     assert_eq!(offer(&world, &world.proof(&deposit)), Ok(()));
 }

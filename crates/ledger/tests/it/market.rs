@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use quorate_crypto::IdentitySecret;
 use quorate_ledger::{
     AdmissionError, AdmissionLimits, AuthenticatedOperation, Execution, Ledger, LedgerError,
     MarketAdmission, PreparedBlock, receipt_proof,
@@ -12,7 +13,7 @@ use quorate_settlement::{
     Account, Body, Event, Expiry, Fill, Leg, Order, SignedOperation, SignedOrder, fills_of,
 };
 use quorate_types::{
-    AccountId, Bucket, ChainId, Decode, Encode, EntryKey, Genesis, InstrumentId,
+    AccountId, Bucket, ChainId, Decode, DomainTag, Encode, EntryKey, Genesis, InstrumentId,
     MarketGenesisError, Outcome, RejectCode, Round, RulesNumber, ShardId, StateKey, TransactionId,
     ValidatorIndex,
 };
@@ -273,7 +274,7 @@ fn preparation_changes_nothing_but_when_signatures_are_verified() {
     let mut world = World::new();
     let before = world.ledger.snapshot();
     let stranger = Body::CreateAccount {
-        owner: quorate_crypto::IdentitySecret::from_bytes(&[99; 32]).public(),
+        owner: IdentitySecret::from_bytes(&[99; 32]).public(),
         sub: 0,
     };
     let mut operations = vec![
@@ -529,6 +530,110 @@ fn numbers_and_free_balances_are_reserved_until_they_are_used() {
     assert!(gate.admission.is_empty());
     assert_eq!(gate.world.account(0).free_of(QUOTE), 0);
     assert_eq!(gate.world.account(1).free_of(QUOTE), 2_000_000 * DOLLAR);
+}
+
+#[test]
+fn what_costs_nothing_keeps_out_no_price_and_no_keeper() {
+    let mut gate = Gate::new();
+    let until = |signed: &SignedOperation, round| {
+        let mut other = signed.clone();
+        other.operation.valid_until_round = Round(round);
+        other
+    };
+    let refused = |code: RejectCode| Err(code.into());
+    let unsigned = |gate: &Gate, body| gate.world.keys.sign(&[], body);
+
+    // One statement waits once, and once more in an envelope that may expire.
+    let price = gate.world.price(2, PRICE);
+    let (hasty, sure) = (until(&price, 1), until(&price, 1_000));
+    assert_eq!(gate.offer(&hasty), Ok(vec![]));
+    assert_eq!(
+        gate.offer(&until(&price, 2)),
+        refused(RejectCode::DoneAlready)
+    );
+    assert_eq!(gate.offer(&sure), Ok(vec![]));
+    assert_eq!(
+        gate.offer(&until(&price, 1_001)),
+        refused(RejectCode::DoneAlready)
+    );
+
+    // What is past, or about nothing, is not taken, whatever waits.
+    let old = gate.world.price(1, PRICE);
+    assert_eq!(gate.offer(&old), refused(RejectCode::OldRound));
+    let listed = gate
+        .world
+        .keys
+        .list(listing_of(PERPETUAL, ETH_FEED, Terms::Perpetual));
+    assert_eq!(gate.offer(&listed), refused(RejectCode::ParameterVersion));
+    let (instrument, accounts) = (PERPETUAL, 1);
+    let page = unsigned(
+        &gate,
+        Body::ExpirePage {
+            instrument,
+            accounts,
+        },
+    );
+    assert_eq!(gate.offer(&page), refused(RejectCode::NotSettled));
+    let new = InstrumentId(2);
+    let fund_new = unsigned(&gate, Body::Fund { instrument: new });
+    assert_eq!(gate.offer(&fund_new), refused(RejectCode::NoInstrument));
+    let listing = gate
+        .world
+        .keys
+        .list(listing_of(new, ETH_FEED, Terms::Perpetual));
+    assert_eq!(gate.offer(&listing), Ok(vec![]));
+    assert_eq!(gate.offer(&fund_new), Ok(vec![]));
+    let nothing = InstrumentId(3);
+    let fund_nothing = unsigned(
+        &gate,
+        Body::Fund {
+            instrument: nothing,
+        },
+    );
+    assert_eq!(gate.offer(&fund_nothing), refused(RejectCode::NoInstrument));
+
+    // A deposit follows the one before it, if that is sure to come.
+    let [first, second, third] = [0, 1, 2].map(|number| gate.world.keys.deposit(number, 0, 1));
+    assert_eq!(gate.offer(&until(&first, 1)), Ok(vec![]));
+    assert_eq!(gate.offer(&second), refused(RejectCode::DependencyMissing));
+    assert_eq!(gate.offer(&first), Ok(vec![]));
+    assert_eq!(gate.offer(&third), refused(RejectCode::DependencyMissing));
+    assert_eq!(gate.offer(&second), Ok(vec![]));
+
+    // Funding waits once for each price.
+    let fund = unsigned(&gate, Body::Fund { instrument });
+    assert_eq!(gate.offer(&until(&fund, 1_000)), Ok(vec![]));
+    assert_eq!(
+        gate.offer(&until(&fund, 1_001)),
+        refused(RejectCode::DoneAlready)
+    );
+    let next = gate.world.price(3, PRICE);
+    assert_eq!(gate.offer(&next), Ok(vec![]));
+    assert_eq!(gate.offer(&until(&fund, 1_001)), Ok(vec![]));
+
+    // Its place is free once it is executed.
+    gate.commit(ME, &[hasty, sure, until(&fund, 1_001)]);
+    assert_eq!(gate.offer(&until(&fund, 1_002)), Ok(vec![]));
+}
+
+#[test]
+fn nobody_takes_the_number_of_an_account_that_is_not_its_own() {
+    let mut gate = Gate::new();
+    let owner = IdentitySecret::from_bytes(&[77; 32]);
+    let body = Body::CreateAccount {
+        owner: owner.public(),
+        sub: 0,
+    };
+    let mut signed = gate.world.keys.sign(&[(0, 0)], body);
+    for (account, verdict) in [
+        (AccountId([9; 32]), Err(RejectCode::KeyScope.into())),
+        (AccountId::derive(&owner.public(), 0), Ok(vec![])),
+    ] {
+        signed.operation.signers[0].account = account;
+        let id = signed.operation.id();
+        signed.signatures = vec![owner.sign(DomainTag::SettlementSignature, &id.0)];
+        assert_eq!(gate.offer(&signed), verdict);
+    }
 }
 
 #[test]

@@ -103,6 +103,11 @@ impl Shared {
                         | RejectCode::AccountExists
                         | RejectCode::CrossReplay
                         | RejectCode::EthereumKnown
+                        | RejectCode::OldRound
+                        | RejectCode::ParameterVersion
+                        | RejectCode::SettlePriceExists
+                        | RejectCode::AlreadySettled
+                        | RejectCode::DoneAlready
                         | RejectCode::BundleStale,
                     )) if matches!(self.archive.outcome(&id), Ok(Some(_))) => Ok(id.into()),
                     Err(AdmissionError::Rejected(code)) => Err(SubmitError::Rejected(code)),

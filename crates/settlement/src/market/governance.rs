@@ -55,12 +55,26 @@ impl Market {
         if !authenticator.is_certified(&self.facts.governance, &bytes, signature) {
             return Err(RejectCode::BadSignature);
         }
+        let (id, (instrument, feed)) = (listing.instrument, self.listed(listing)?);
+        let feed = feed.clone();
+        self.insert_instrument(id, instrument);
+        if let Some(last) = &feed.last {
+            // Without a curve for it yet it cannot be traded, that is all.
+            let one = vec![(id, listing.contract)];
+            let prices = self.price_some(listing.feed, &feed, last, one);
+            self.set_prices(prices.map_err(|_| RejectCode::NoPrice)?);
+        }
+        Ok(())
+    }
+
+    /// The instrument that a listing would make, and its feed.
+    pub(super) fn listed(&self, listing: &Listing) -> Result<(Instrument, &Feed), RejectCode> {
         let id = listing.instrument;
         if self.instruments.contains_key(&id) || id.0 > INSTRUMENT_ID_MAX {
             return Err(RejectCode::ParameterVersion);
         }
         let feed = self.feeds.get(&listing.feed);
-        let feed = feed.ok_or(RejectCode::NoInstrument)?.clone();
+        let feed = feed.ok_or(RejectCode::NoInstrument)?;
         let live = self.instruments.values();
         let live = live.filter(|instrument| instrument.life != Life::Purged);
         if live.count() >= INSTRUMENTS_MAX {
@@ -88,17 +102,10 @@ impl Market {
         if listing.trading_from_ms <= self.clock.now_ms {
             instrument.life = Life::Trading;
         }
-        self.insert_instrument(id, instrument);
-        if let Some(last) = &feed.last {
-            // Without a curve for it yet it cannot be traded, that is all.
-            let one = vec![(id, listing.contract)];
-            let prices = self.price_some(listing.feed, &feed, last, one);
-            self.set_prices(prices.map_err(|_| RejectCode::NoPrice)?);
-        }
-        Ok(())
+        Ok((instrument, feed))
     }
 
-    fn require_ours(&self, chain: ChainId, shard: ShardId) -> Result<(), RejectCode> {
+    pub(super) fn require_ours(&self, chain: ChainId, shard: ShardId) -> Result<(), RejectCode> {
         if chain != self.facts.chain {
             return Err(RejectCode::WrongChain);
         }

@@ -53,7 +53,7 @@ impl Market {
         Ok(())
     }
 
-    fn check_time(&self, feed: &Feed, round: &FeedRound) -> Result<(), RejectCode> {
+    pub(super) fn check_time(&self, feed: &Feed, round: &FeedRound) -> Result<(), RejectCode> {
         if feed.round_seen().is_some_and(|seen| round.round <= seen) {
             return Err(RejectCode::OldRound);
         }

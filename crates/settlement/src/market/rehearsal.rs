@@ -95,21 +95,13 @@ impl Market {
     /// What an operation would change in the margin of its [principals](SignedOperation::principals) if it was applied to
     /// the state as it is. Signatures, numbers and the last round are taken to be good. Margin is not tested where
     /// something pending could still provide it: see [`Market::require_hope`]. Operations that change prices are not
-    /// rehearsed and give nothing.
+    /// carried out and give nothing: they are refused only if they are past, or about nothing.
     ///
     /// # Errors
     /// The code with which it would be rejected.
     pub fn rehearse(&mut self, signed: &SignedOperation) -> Result<Vec<Rehearsed>, RejectCode> {
-        let changes_prices = matches!(
-            signed.operation.body,
-            Body::OracleUpdate(..)
-                | Body::SettlePrice(..)
-                | Body::ExpirePage { .. }
-                | Body::Fund { .. }
-                | Body::List(..)
-        );
-        if changes_prices {
-            return Ok(Vec::new());
+        if let Some(foreseen) = self.foresee(&signed.operation.body) {
+            return foreseen.map(|()| Vec::new());
         }
         let prepared = Prepared::new(signed);
         if let Some((venue, fills)) = self.fills_alone(&prepared) {
