@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use quorate_crossing::AtomicTransaction;
 use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_crypto::GroupKey;
 use quorate_crypto::identity::KnownKeys;
@@ -223,7 +224,8 @@ impl Rules {
     /// What an operation costs by the rules of this number, in atoms of the fee asset. A delivery costs nothing: whoever sent what it
     /// brings has paid. An atomic transaction costs a transfer's fee for each shard that has a part in it; from rules 2 on, for each
     /// credit of a shard that has several, since it may be kept there for an account that does not exist, and for a market's operation; and
-    /// so much for each epoch that it can be remembered, counted from the `present` one.
+    /// so much for each epoch that it can be remembered, counted from the `present` one. From then on its cancel costs the same: all its
+    /// shards remember that as long, also if the transaction was never handed in.
     pub(crate) fn fee(
         &self,
         body: &Body,
@@ -234,21 +236,24 @@ impl Rules {
             let count = u128::try_from(count).unwrap_or(u128::MAX);
             fee.saturating_mul(count)
         };
+        let remembered = |transaction: &AtomicTransaction| {
+            let parts = transaction.participants.iter();
+            let parts: usize = parts.map(|part| part.credits.len().max(1)).sum();
+            let parts = parts + usize::from(transaction.operation.is_some());
+            // Beyond the limit it is refused, whatever it costs.
+            let ahead = transaction.expiry.0.saturating_sub(present.0);
+            let epochs = ahead.min(EXPIRY_AHEAD_MAX) + 1;
+            times(self.transfer_fee, parts).saturating_mul(u128::from(epochs))
+        };
         match (body, content) {
             (Body::CreateAccount { .. } | Body::Deliver { .. }, _) => 0,
             (Body::OpenAccount { .. }, _) => self.transfer_fee.saturating_add(self.account_fee),
             (_, Content::Atomic(atomic)) if number < RulesNumber(2) => {
                 times(self.transfer_fee, atomic.transaction.participants.len())
             }
-            (_, Content::Atomic(atomic)) => {
-                let transaction = &atomic.transaction;
-                let parts = transaction.participants.iter();
-                let parts: usize = parts.map(|part| part.credits.len().max(1)).sum();
-                let parts = parts + usize::from(transaction.operation.is_some());
-                // Beyond the limit it is refused, whatever it costs.
-                let ahead = transaction.expiry.0.saturating_sub(present.0);
-                let epochs = ahead.min(EXPIRY_AHEAD_MAX) + 1;
-                times(self.transfer_fee, parts).saturating_mul(u128::from(epochs))
+            (_, Content::Atomic(atomic)) => remembered(&atomic.transaction),
+            (_, Content::Cancel(cancel)) if number >= RulesNumber(2) => {
+                remembered(&cancel.signed.transaction)
             }
             _ => self.transfer_fee.saturating_add(surcharge(number)),
         }

@@ -130,7 +130,7 @@ async fn a_hold_ends_when_who_decides_is_back() {
         shown[0]["free"][0]["atoms"], left,
         "less two submissions' fees"
     );
-    let got = (FUNDS + PAID + 30 - 5 - 1).to_string();
+    let got = (FUNDS + PAID + 30 - 5 - 2).to_string();
     assert_eq!(shown[1]["free"][0]["atoms"], got, "less the cancel's fee");
     for account in shown {
         assert_eq!(account["held"], serde_json::Value::Array(vec![]));

@@ -17,6 +17,8 @@ pub(crate) struct Deliveries(BTreeMap<TransactionId, Carried>);
 #[derive(Clone, Copy, Debug)]
 struct Carried {
     source: ShardId,
+    /// Sequence of the first message.
+    start: u64,
     /// Sequence after the last message.
     end: u64,
     acknowledges: u64,
@@ -51,22 +53,28 @@ impl Deliveries {
         let source = opened.source();
         let carried = Carried {
             source,
+            start: opened.start(),
             end: opened.start().saturating_add(opened.count()),
             acknowledges: opened.acknowledges(),
         };
         let pending = self.0.values();
-        let pending = pending.filter(|pending| pending.source == source);
-        let (mut count, mut next) = (0, sealed.consumed(source));
+        let mut pending: Vec<_> = pending.filter(|pending| pending.source == source).collect();
+        pending.sort_by_key(|pending| pending.start);
+        let (count, mut next) = (pending.len(), sealed.consumed(source));
         let mut acknowledged = sealed.acknowledged(source);
         for pending in pending {
-            count += 1;
+            // What it followed on was refused: it brings nothing.
+            if pending.start > next {
+                break;
+            }
             next = next.max(pending.end);
             acknowledged = acknowledged.max(pending.acknowledges);
         }
         if opened.start() > next {
             return Err(RejectCode::BundleGap.into());
         }
-        if carried.end <= next && carried.acknowledges <= acknowledged {
+        // One that ends among what is consumed by then is refused when it is executed, whatever it acknowledges.
+        if carried.end < next || (carried.end == next && carried.acknowledges <= acknowledged) {
             return Err(RejectCode::BundleStale.into());
         }
         // Of a block no more certificates are looked at than the second limit.

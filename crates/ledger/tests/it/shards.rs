@@ -462,6 +462,36 @@ fn admission_takes_a_delivery_that_brings_something_and_no_other() {
     assert_eq!(admission.len(), 2);
     admission.dropped(&first.id());
     assert_eq!(admission.len(), 1);
+    // The one behind it hangs in the air, and keeps nothing out.
+    assert!(admission.admit(one.delivery_to(&two, 0), Round(0)).is_ok());
+}
+
+/// It would cost nothing, change nothing, and keep out those that bring the same acknowledgement.
+#[test]
+fn admission_takes_no_delivery_that_ends_among_what_is_consumed() {
+    let (alice, bob) = (Person::new(1), Person::new(2));
+    let (mut one, mut two) = shards(&[&alice], &[&bob]);
+    for number in 0..2 {
+        let payment = alice.sign(send(&one, &alice, bob.id, 1, number));
+        assert_eq!(one.run(&[payment]), [None]);
+    }
+    let back = send(&two, &bob, alice.id, 1, 0);
+    assert_eq!(two.run(&[bob.sign(back)]), [None]);
+    let (there, back) = (one.delivery_to(&two, 0), two.delivery_to(&one, 0));
+    assert_eq!(
+        (two.run(&[there]), one.run(&[back])),
+        (vec![None], vec![None])
+    );
+
+    let state = one.ledger.snapshot();
+    let first = state.sealed().unwrap().bundle(TWO, 0, 0).unwrap();
+    let short = deliver(&two, one.certificate(), first.to_bytes());
+    let mut admission = admission(&two);
+    let mut admit = |delivery| admission.admit(delivery, Round(0)).map(|_| ());
+    let stale = RejectCode::BundleStale;
+    assert_eq!(admit(short.clone()), Err(AdmissionError::Rejected(stale)));
+    assert_eq!(admit(one.delivery_to(&two, 2)), Ok(()));
+    assert_eq!(two.run(&[short]), [Some(stale)]);
 }
 
 #[test]

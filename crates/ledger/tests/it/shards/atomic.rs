@@ -7,11 +7,13 @@ use quorate_crossing::{
 use quorate_crypto::IdentitySecret;
 use quorate_ledger::AdmissionError;
 use quorate_types::{
-    AccountId, Body, DomainTag, Encode, Epoch, RejectCode, Round, ShardId, SignedTransaction,
+    AccountId, Body, DomainTag, Encode, Epoch, RejectCode, Round, RulesNumber, ShardId,
+    SignedTransaction,
 };
 
-use super::{ONE, Shard, TWO, admission, send, settle, shards};
-use crate::support::{GOLD, Person, creation, transaction};
+use super::captured::under;
+use super::{ONE, Shard, TWO, admission, send, settle, shards, shards_with};
+use crate::support::{FEE, GOLD, Person, creation, transaction};
 
 fn owner(seed: u8) -> IdentitySecret {
     IdentitySecret::from_bytes(&[seed; 32])
@@ -250,6 +252,30 @@ fn a_cancel_frees_what_is_held_unless_it_comes_too_late() {
     let late = cancel(&two, &bob, 1, &second);
     assert_eq!(two.run(&[late]), [Some(RejectCode::AtomicDecided)]);
     assert_eq!(one.free(&alice), 975);
+}
+
+/// All its shards remember the abort until it expires, also if nobody has paid for the transaction.
+#[test]
+fn a_cancel_costs_what_its_transaction_does() {
+    for (rules, fee) in [(1, FEE), (2, FEE * 2 * 4)] {
+        let (alice, bob) = (Person::new(1), Person::new(2));
+        let (one, mut two) = shards_with(&[&alice], &[&bob], under(RulesNumber(rules)));
+        let mut unknown = swap(&one, (1, 2), 30, 5).transaction;
+        unknown.expiry = Epoch(4);
+        let cancel = Cancel {
+            key: owner(1).public(),
+            signature: owner(1).sign(DomainTag::AtomicCancel, unknown.id().0.as_ref()),
+            signed: sign(unknown, &[1, 2]),
+        };
+        let tries = [(0, fee - 1), (1, fee)].map(|(number, max_fee)| {
+            let (from, cancel) = (bob.id, cancel.to_bytes());
+            let body = Body::CancelAtomic { from, cancel };
+            let mut cancel = transaction(&two.genesis, body, number);
+            cancel.max_fee = max_fee;
+            bob.sign(cancel)
+        });
+        assert_eq!(two.run(&tries), [Some(RejectCode::FeeCap), None]);
+    }
 }
 
 #[test]

@@ -78,7 +78,7 @@ fn pay(thief: &mut Thief, payer: &Person, to: AccountId, asset: AssetId, amount:
         .unwrap();
 }
 
-fn under(rules: RulesNumber) -> impl Fn(&mut Genesis) {
+pub(super) fn under(rules: RulesNumber) -> impl Fn(&mut Genesis) {
     move |genesis| genesis.rules = rules
 }
 
