@@ -56,13 +56,18 @@ pub(super) fn check(directory: &Directory<'_>, tables: &Tables) -> Result<(u64, 
         (first, None) => usize::from(first.size()),
     };
     let (mut lines, mut proved) = (0, 0);
-    for text in BufReader::new(file).lines() {
+    let (mut reader, mut text) = (BufReader::new(file), Vec::new());
+    loop {
+        text.clear();
+        let read = reader.read_until(b'\n', &mut text);
+        read.map_err(NodeError::system("evidence file"))?;
+        // An interrupted write leaves a line without its end, which the next start cuts.
+        if !text.ends_with(b"\n") {
+            return Ok((lines, proved));
+        }
         lines += 1;
         let malformed = Fault::Evidence { line: lines };
-        let Ok(line) = text
-            .map_err(serde_json::Error::io)
-            .and_then(|text| serde_json::from_str(&text))
-        else {
+        let Ok(line) = serde_json::from_slice(&text) else {
             return Err(malformed);
         };
         let author = match &line {
@@ -115,5 +120,4 @@ pub(super) fn check(directory: &Directory<'_>, tables: &Tables) -> Result<(u64, 
             proved += u64::from(stored(&first)? && stored(&second)?);
         }
     }
-    Ok((lines, proved))
 }

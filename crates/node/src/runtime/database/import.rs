@@ -98,6 +98,11 @@ pub fn import(
     progress: Progress<'_>,
 ) -> Result<FileSummary, DatabaseError> {
     let path = directory.path;
+    if in_use(path).is_ok_and(|is_used| is_used) {
+        return Err(DatabaseError::Busy {
+            path: path.to_owned(),
+        });
+    }
     let names = [IDENTITY_FILE, TABLES_FILE, LOG_DIRECTORY];
     if names.iter().any(|name| path.join(name).exists()) {
         return Err(DatabaseError::NotEmpty {
@@ -315,7 +320,7 @@ impl Source<'_> {
             });
         }
         let state = (state != Height(0)).then_some(state);
-        let in_order = from >= Height(1) && from <= to;
+        let in_order = from >= Height(1) && from <= to && to < Height(u64::MAX);
         if !in_order || state.is_some_and(|state| state < from || state > to) {
             return Err(self.fault(8 + 32, Fault::Malformed));
         }

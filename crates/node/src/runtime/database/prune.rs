@@ -47,6 +47,11 @@ pub fn prune(
     let log_directory = directory.path.join(store::LOG_DIRECTORY);
     let tables_file = directory.path.join(store::TABLES_FILE);
     let before = (bytes_in(&log_directory)?, bytes_of(&tables_file)?);
+    if before.0 == 0 {
+        // Opening the store would begin a log, and a start would take it for the one that is lost.
+        let path = log_directory;
+        return Err(NodeError::LogMissing { path }.into());
+    }
     let (owner, room) = (directory.owner(), Arc::default());
     let opened = store::open(directory.path, None, owner, keep.segment_bytes, &room);
     let opened = directory.opened(opened)?;

@@ -119,7 +119,7 @@ pub fn verify(
         Ok(restored) => {
             let (certified, above) = (
                 certificates(directory, &tables, &restored, progress),
-                uncertified(directory, &restored),
+                uncertified(directory, &tables, &restored),
             );
             note(Part::Certificates, certified);
             note(Part::Uncertified, above);
@@ -248,6 +248,11 @@ fn certificates(
     restored: &Restored,
     progress: Progress<'_>,
 ) -> Result<Good, Fault> {
+    if restored.certified > Height(0) && restored.lowest > restored.certified {
+        // Nothing would look at the header that the state leads to.
+        let height = restored.lowest;
+        return Err(Fault::NoCertificate { height });
+    }
     let mut ranges = Vec::new();
     // The gap may be filled by now.
     let is_within =
@@ -279,11 +284,17 @@ fn certificates(
 }
 
 /// Headers that the committee has not certified as far as this directory knows.
-fn uncertified(directory: &Directory<'_>, restored: &Restored) -> Result<Good, Fault> {
+fn uncertified(
+    directory: &Directory<'_>,
+    tables: &Tables,
+    restored: &Restored,
+) -> Result<Good, Fault> {
     let Some(first) = restored.uncertified.first() else {
         return Ok(0.into());
     };
-    let mut chain = Chain::from(directory, first.height, &[])?;
+    let words = directory.words(tables, restored.head.as_ref())?;
+    let mut chain = Chain::from(directory, first.height, &words)?;
+    chain.previous = stored_header(tables, restored.certified)?.or(chain.previous);
     for header in &restored.uncertified {
         chain.header(header)?;
     }
@@ -295,9 +306,17 @@ fn receipts(tables: &Tables, restored: &Restored, progress: Progress<'_>) -> Res
     let floor = Floor::restore(tables)?.receipts;
     let head = restored.head.as_ref().map_or(Height(0), |head| head.height);
     let (mut checked, mut named) = (0, 0);
+    let mut below = None;
     for height in (floor.0..=head.0).map(Height) {
         let header = stored_header(tables, height)?;
         let header = header.ok_or(NodeError::MissingHeight(height))?;
+        // Below a gap in the certificates nothing else ties them to the head.
+        if below
+            .replace(header.hash())
+            .is_some_and(|below| below != header.previous)
+        {
+            return Err(Fault::Chain { height });
+        }
         let stored = tables.get(RECEIPTS, &height.0.to_be_bytes())?;
         let stored = stored.ok_or(Fault::NoReceipts { height })?;
         let receipts = decode_receipts(&stored).map_err(NodeError::stored("receipts"))?;
@@ -377,6 +396,10 @@ fn state(directory: &Directory<'_>, tables: &Tables, restored: Restored) -> Resu
         return Ok(0.into());
     };
     let height = head.height;
+    let note = match height > restored.certified {
+        true => format!("at height {height}, which has no certificate here: nothing proves it"),
+        false => format!("at height {height}"),
+    };
     commits(&head, &restored.tail)?;
     let entries = Archive::state_entries(tables)?.into_iter();
     let ledger = Ledger::restore(directory.genesis, head, restored.history, entries)?;
@@ -384,6 +407,6 @@ fn state(directory: &Directory<'_>, tables: &Tables, restored: Restored) -> Resu
     Ok(Good {
         // The tables lack what is still as the genesis has it.
         checked: ledger.snapshot().entries().count() as u64,
-        note: Some(format!("at height {height}")),
+        note: Some(note),
     })
 }
