@@ -129,6 +129,12 @@ impl Beacon {
         self.rules = rules;
     }
 
+    /// The rules that it goes by.
+    #[must_use]
+    pub const fn rules(&self) -> RulesNumber {
+        self.rules
+    }
+
     /// Begins the entries of a height of the log. Heights without entries may be left out.
     ///
     /// # Errors

@@ -176,21 +176,26 @@ fn apply(
     bytes: &[u8],
 ) -> Result<(), RejectCode> {
     let operation = Operation::from_bytes(bytes).map_err(|_| RejectCode::BadEncoding)?;
-    // Programs that know no other rules do not read these.
-    let is_later = match &operation {
-        Operation::Next(next) => next.rules > RulesNumber::FIRST,
-        Operation::Report(report) => report.has_heads(),
-        Operation::Succession(_) | Operation::Answer(_) => true,
-        _ => false,
-    };
-    if is_later && rules == RulesNumber::FIRST {
-        return Err(RejectCode::BadEncoding);
-    }
+    require_known(&operation, rules)?;
     if rules >= RulesNumber(2) {
         require_holder(&operation)?;
     }
     let applied = beacon.apply(height, &operation);
     applied.map(|_| ()).map_err(|error| code_of(&error))
+}
+
+/// Refuses under the first rules what programs that know no others do not read.
+fn require_known(operation: &Operation, rules: RulesNumber) -> Result<(), RejectCode> {
+    let is_later = match operation {
+        Operation::Next(next) => next.rules > RulesNumber::FIRST,
+        Operation::Report(report) => report.has_heads(),
+        Operation::Succession(_) | Operation::Answer(_) => true,
+        _ => false,
+    };
+    match is_later && rules == RulesNumber::FIRST {
+        true => Err(RejectCode::BadEncoding),
+        false => Ok(()),
+    }
 }
 
 /// Refuses to register an identity that nobody can hold: what it signs says nothing.

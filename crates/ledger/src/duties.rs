@@ -228,8 +228,11 @@ impl<'a> Duties<'a> {
                 return Err(RejectCode::DoneAlready);
             }
         }
-        require_signed(&enrol, checked)?;
+        let context = Enrol::context(&enrol.chain, enrol.epoch, &identity);
+        require_signed(&enrol, &context, checked)?;
         let mut enrolled = Enrolments(enrolled);
+        let newest: Option<Ceremony> = self.read(piece::CEREMONY);
+        enrolled.require_own(&enrol, &newest.map(|it| it.seats).unwrap_or_default())?;
         enrolled.0.retain(|it| it.seat.identity != identity);
         if enrolled.0.len() >= usize::from(ENROLLED_MAX) {
             enrolled.0.retain(|it| expects(&it.seat.identity));
@@ -326,7 +329,7 @@ impl<'a> Duties<'a> {
                 self.judge(ceremony);
                 return;
             }
-            self.drop_ceremony();
+            self.give_up();
         }
         if let Some(Some(agreed)) = agreed {
             self.begin(&agreed);
@@ -344,7 +347,7 @@ impl<'a> Duties<'a> {
             Some(Looked::Nothing) => {}
             Some(Looked::News) => self.write(piece::CEREMONY, &ceremony),
             // Whoever is named anew begins again.
-            Some(Looked::Void) | None => self.drop_ceremony(),
+            Some(Looked::Void) | None => self.give_up(),
         }
     }
 
@@ -378,8 +381,8 @@ impl<'a> Duties<'a> {
     /// Begins a ceremony, if all who are named have enrolled, or are away and have a key of before.
     fn begin(&mut self, Agreed { seats, quorum }: &Agreed) {
         let mut enrolled = self.enrolled();
-        let before = self.seats_of_the_away();
-        let mut next = Vec::new();
+        let before = self.seats_of_the_away(&enrolled);
+        let (mut next, mut away) = (Vec::new(), Vec::new());
         for identity in seats {
             let fresh = |it: &&mut Enrolled| it.seat.identity == *identity && !it.spent;
             if let Some(found) = enrolled.iter_mut().find(fresh) {
@@ -391,6 +394,11 @@ impl<'a> Duties<'a> {
                 return;
             };
             next.push(seat.clone());
+            away.push(seat.clone());
+        }
+        let mut enrolled = Enrolments(enrolled);
+        for seat in away {
+            enrolled.put_away(seat, self.start.height);
         }
         self.drop_ceremony();
         let mut ceremony = Ceremony {
@@ -409,23 +417,35 @@ impl<'a> Duties<'a> {
         };
         let hash = Sha256::new(DomainTag::OrderedCeremony).chain(self.sitting.hash());
         ceremony.id = CeremonyId(hash.chain(ceremony.to_bytes()).finish());
-        self.write(piece::ENROLLED, &Enrolments(enrolled));
+        self.write(piece::ENROLLED, &enrolled);
         self.write(piece::CEREMONY, &ceremony);
         let dealers = self.sitting.clone();
         self.write(piece::DEALERS, &dealers);
     }
 
-    /// What the members of the newest ceremony had enrolled with, once that is so long ago that whoever has not enrolled again must be away.
-    /// Each validator keeps what opens its share until it has.
-    fn seats_of_the_away(&self) -> Vec<Seat> {
+    /// What the members of the newest ceremony had enrolled with, or those of one that was given up in this term, once that is so long ago
+    /// that whoever has not enrolled again must be away. Each validator keeps what opens its share until it has.
+    fn seats_of_the_away(&self, enrolled: &[Enrolled]) -> Vec<Seat> {
+        let is_long_ago = |since: Height| self.start.height.0 >= since.0.saturating_add(AWAY_AFTER);
         let Some((last, _)) = ceremony(self) else {
-            return Vec::new();
+            let spent = enrolled.iter().filter(|it| it.spent);
+            let away = spent.filter(|it| is_long_ago(it.height));
+            return away.map(|it| it.seat.clone()).collect();
         };
-        let since = last.began.max(self.sitting.start().height);
-        if self.start.height.0 < since.0.saturating_add(AWAY_AFTER) {
-            return Vec::new();
+        match is_long_ago(last.began.max(self.sitting.start().height)) {
+            true => last.seats,
+            false => Vec::new(),
         }
-        last.seats
+    }
+
+    /// The running ceremony ends without a result. From now on its members have time to enrol again.
+    fn give_up(&mut self) {
+        self.drop_ceremony();
+        let mut enrolled = self.enrolled();
+        for spent in enrolled.iter_mut().filter(|it| it.spent) {
+            spent.height = self.start.height;
+        }
+        self.write(piece::ENROLLED, &Enrolments(enrolled));
     }
 
     /// Forgets the newest ceremony, and all dealings.
@@ -565,11 +585,14 @@ const fn least_quorum(size: u16) -> u16 {
     size - size.saturating_sub(1) / 3
 }
 
-/// The quorum of a next committee: raised above the least one by as much as that of the sitting one.
+/// The quorum of a next committee: raised above the least one by as much as that of the sitting one. It takes all members only if
+/// that does.
 fn quorum_of(sitting: &Committee, size: u16) -> u16 {
     let raised = sitting.quorum();
     let raised = raised.saturating_sub(least_quorum(sitting.size()));
-    least_quorum(size).saturating_add(raised).min(size)
+    let spare = u16::from(sitting.quorum() < sitting.size());
+    let most = size.saturating_sub(spare);
+    least_quorum(size).saturating_add(raised).min(most)
 }
 
 /// Whether this is a height at which it is looked who is away.
@@ -583,4 +606,33 @@ fn once(checked: &mut bool) -> Result<(), RejectCode> {
         return Err(RejectCode::TooManyGroupSigned);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_types::{ChainId, ShardId, ThresholdKey};
+
+    use super::*;
+
+    #[test]
+    fn a_raised_quorum_goes_over_and_takes_all_members_only_if_it_did() {
+        let next = |size: u8, quorum, next| {
+            let members = (0..size).map(|number| Member {
+                identity: IdentityKey([number; 32]),
+                share_key: ThresholdKey([number; 96]),
+            });
+            let (chain, key) = (ChainId([1; 32]), ThresholdKey([0xff; 96]));
+            let sitting = Committee::new(
+                chain,
+                ShardId(0),
+                Epoch(0),
+                Some(quorum),
+                key,
+                members.collect(),
+            );
+            quorum_of(&sitting.unwrap(), next)
+        };
+        assert_eq!([next(7, 5, 10), next(7, 6, 10)], [7, 8]);
+        assert_eq!([next(7, 6, 6), next(7, 7, 6)], [5, 6]);
+    }
 }

@@ -83,14 +83,16 @@ pub struct Known {
     pub has_next_key: bool,
     /// Whether others take nothing more of the shard, and nobody has shown its newest certificate since. Then the same one is news.
     pub is_missed: bool,
+    /// Whether it has stopped, and is not back. Then each higher certificate is news, of whichever committee.
+    pub is_lost: bool,
 }
 
 impl Known {
     /// Whether the beacon is to hear of the key that follows the committee of this epoch. Not if it has it, or a record has named it. And
-    /// not before it has the newest certificate of a shard that has stopped: if that is lost, the key is of no use, and the next
-    /// committee goes on from the certificate.
+    /// not of a shard that has stopped, until it is back: if it is lost, the key is of no use, and the next committee goes on from the
+    /// newest certificate.
     pub(crate) fn awaits_key(self, sitting: Epoch) -> bool {
-        !self.has_next_key && self.epoch <= sitting && !self.is_missed
+        !self.has_next_key && self.epoch <= sitting && !self.is_missed && !self.is_lost
     }
 }
 
@@ -168,11 +170,11 @@ pub trait Home: Send + 'static {
 }
 
 /// What brings the beacon a certificate, if it has none as new. A committee whose successor is in the beacon's newest record has no say
-/// there any more, though it goes on until its shard has ordered that.
+/// there any more, though it goes on until its shard has ordered that: unless the shard is lost before.
 #[must_use]
 pub fn anchor(certificate: Certificate, known: Known) -> Option<(Height, Operation)> {
     let Header { height, epoch, .. } = certificate.header;
-    let is_new = height > known.height && epoch >= known.epoch;
+    let is_new = height > known.height && (epoch >= known.epoch || known.is_lost);
     let is_missed = known.is_missed && height >= known.height;
     (is_new || is_missed).then(|| (height, Operation::Anchor(Box::new(certificate))))
 }

@@ -5,6 +5,7 @@
 //! queue between them is bounded, by a number or by the effects it answers, and they form no cycle that could wait for
 //! itself.
 
+mod addresses;
 mod api;
 mod archive;
 mod backlog;
@@ -16,6 +17,7 @@ mod clock;
 mod core;
 pub mod database;
 mod dealer;
+mod dealings;
 mod drawn;
 mod error;
 mod evidence;
@@ -68,9 +70,9 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::store::LOG_DIRECTORY;
+pub use addresses::complete_peers;
 pub use error::NodeError;
 pub use rival::RivalError;
-pub use seats::complete_peers;
 pub use start::{StartOptions, sitting};
 pub(crate) use term::present;
 

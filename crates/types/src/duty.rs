@@ -78,7 +78,7 @@ pub struct Enrol {
     pub address: String,
     /// The key that its shares are encrypted to.
     pub encryption_key: EncryptionKey,
-    /// Proof that it holds that key's secret; the context is [`Enrol::context`].
+    /// Proof that it holds that key's secret; the context is [`Enrol::context`], or [`Enrol::context_of_draw`].
     pub proof: KeyProof,
     /// By the identity, over everything before it.
     pub signature: IdentitySignature,
@@ -128,6 +128,14 @@ impl Duty {
             && u16::decode(&mut reader)
                 .is_ok_and(|version| (Self::SEATS..=Self::HELD).contains(&version))
     }
+
+    /// Whether a payload is about the committee, and no part of a dealing. Of one block only one such is verified.
+    #[must_use]
+    #[inline]
+    pub fn needs_verifying(bytes: &[u8]) -> bool {
+        let rest = bytes.strip_prefix(&MARK.to_le_bytes());
+        rest.is_some_and(|rest| !rest.starts_with(&Self::DEAL.to_le_bytes()))
+    }
 }
 
 impl Seats {
@@ -167,6 +175,18 @@ impl Enrol {
         epoch.encode(&mut out);
         identity.encode(&mut out);
         out
+    }
+
+    /// The same for a lost shard, with the beacon's epoch for which the member is `drawn`. Else what it has said on the shard's own log
+    /// could be brought to the beacon's, with a key that is lost.
+    #[must_use]
+    pub fn context_of_draw(
+        chain: &ChainId,
+        epoch: Epoch,
+        identity: &IdentityKey,
+        drawn: Epoch,
+    ) -> Vec<u8> {
+        [Self::context(chain, epoch, identity), drawn.to_bytes()].concat()
     }
 
     fn encode_content(&self, out: &mut Vec<u8>) {

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
-use quorate_types::Timestamp;
 use quorate_types::limits::{PAYLOAD_BYTES_MAX, PAYLOAD_TRANSACTIONS_MAX};
+use quorate_types::{Duty, Timestamp};
 
 /// Bounds of a [`Pool`].
 #[derive(Clone, Copy, Debug)]
@@ -131,12 +131,20 @@ impl Pool {
         }
     }
 
-    /// Takes the payload of one block.
+    /// Takes the payload of one block. It has one duty that [needs verifying](Duty::needs_verifying): further ones would count for
+    /// nothing, and stay first in the queue.
     pub fn take(&mut self) -> Taken {
         let bytes_max = self.limits.block_bytes_max.min(PAYLOAD_BYTES_MAX as usize);
         let mut taken = Taken::default();
-        let mut bytes = 0;
+        let (mut bytes, mut has_duty) = (0, false);
+        let (mut later, mut later_restored) = (Vec::new(), 0);
         while let Some((arrived, transaction)) = self.queue.front() {
+            if Duty::needs_verifying(transaction) && std::mem::replace(&mut has_duty, true) {
+                later.extend(self.queue.pop_front());
+                later_restored += usize::from(self.restored > 0);
+                self.restored = self.restored.saturating_sub(1);
+                continue;
+            }
             bytes += transaction.len();
             if bytes > bytes_max || taken.transactions.len() >= PAYLOAD_TRANSACTIONS_MAX as usize {
                 break;
@@ -150,6 +158,10 @@ impl Pool {
             taken.restored |= self.restored > 0;
             self.restored = self.restored.saturating_sub(1);
             taken.transactions.push(transaction);
+        }
+        self.restored += later_restored;
+        for waiting in later.into_iter().rev() {
+            self.queue.push_front(waiting);
         }
         taken
     }
@@ -212,6 +224,28 @@ mod tests {
         pool.push(Timestamp(3), vec![3].into()).unwrap();
         pool.restore_behind(Timestamp(3), Vec::new());
         assert!(!pool.take().restored);
+    }
+
+    #[test]
+    fn a_block_has_one_duty_to_verify_and_nothing_waits_behind_the_others() {
+        let duty = |version: u8| Bytes::from(vec![0xff, 0xff, version, 0]);
+        let (seats, enrol, deal, ready) = (duty(4), duty(5), duty(6), duty(7));
+        let payment = Bytes::from(vec![1]);
+        let mut pool = Pool::new(PoolLimits::default());
+        pool.restore(Timestamp(1), [seats.clone(), ready.clone()].into_iter());
+        for transaction in [&deal, &enrol, &deal, &payment] {
+            pool.push(Timestamp(2), transaction.clone()).unwrap();
+        }
+        let blocks = [
+            (vec![seats, deal.clone(), deal, payment], true),
+            (vec![ready], true),
+            (vec![enrol], false),
+        ];
+        for block in blocks {
+            let taken = pool.take();
+            assert_eq!((taken.transactions, taken.restored), block);
+        }
+        assert_eq!((pool.len(), pool.bytes()), (0, 0));
     }
 
     #[test]

@@ -113,6 +113,16 @@ impl DrawnSeats {
         let rule = QuorumRule::per_mille(self.quorum_per_mille).ok()?;
         u16::try_from(rule.quorum(size.into()).ok()?).ok()
     }
+
+    /// q of a lost shard's committee, to which so many of those who were drawn have come. Those that are missing may all be honest, so
+    /// two quorums must share more members than may lie of all who were drawn.
+    #[must_use]
+    pub fn founders_quorum(&self, size: usize) -> Option<u16> {
+        let usual = self.quorum(size)?;
+        let size = u16::try_from(size).ok()?;
+        let safe = size.saturating_add(faults_of(self.members.len())) / 2 + 1;
+        Some(usual.max(safe)).filter(|quorum| *quorum <= size)
+    }
 }
 
 fn faults_of(members: usize) -> u16 {

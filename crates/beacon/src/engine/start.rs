@@ -138,6 +138,22 @@ pub(super) fn check_committee(
     epoch: Epoch,
     members: &[IdentityKey],
 ) -> Result<(), BeaconError> {
+    let quorum = || quorum(parameters, members.len());
+    check_with_quorum(
+        parameters, verifier, committee, shard, epoch, members, quorum,
+    )
+}
+
+/// The same where the quorum is not that of the committee's size.
+pub(super) fn check_with_quorum(
+    parameters: &Parameters,
+    verifier: &dyn Verifier,
+    committee: &Committee,
+    shard: ShardId,
+    epoch: Epoch,
+    members: &[IdentityKey],
+    quorum: impl FnOnce() -> u16,
+) -> Result<(), BeaconError> {
     let expected = parameters.chain_of(shard);
     if committee.chain() != expected {
         return Err(BeaconError::WrongChain {
@@ -157,7 +173,7 @@ pub(super) fn check_committee(
     if committee.shard() != shard || committee.members().len() != members.len() || !drawn {
         return Err(BeaconError::OtherMembers { shard });
     }
-    let expected = quorum(parameters, members.len());
+    let expected = quorum();
     if committee.quorum() != expected {
         return Err(BeaconError::OtherQuorum {
             expected,

@@ -16,7 +16,7 @@ use super::effect::Effect;
 use super::error::BeaconError;
 use super::operation::Answer;
 use super::seats::DrawnSeats;
-use super::start::check_committee;
+use super::start::check_with_quorum;
 use super::state::{Anchor, Last, Shard, Stopped, Successor, Term};
 #[cfg(test)]
 use crate::tests::Mutation;
@@ -90,8 +90,9 @@ impl Beacon {
             height: header.height,
             round: header.leader_round,
         };
-        // The last one of a term names whom the record has named.
-        if let Some(found) = header.successor() {
+        // The last one of a term names whom the record has named: when it was anchored, for others may be named by now.
+        let was_last = is_same && header.epoch != state.term.key.epoch;
+        if let Some(found) = header.successor().filter(|_| !was_last) {
             let named = state.term.committee.clone().starting(start);
             if header.epoch == state.term.key.epoch || named.hash() != found {
                 return Err(BeaconError::OtherSuccessor { shard, found });
@@ -227,16 +228,18 @@ impl Beacon {
         }
         let members = committee.members().iter().map(|member| member.identity);
         let members: Vec<IdentityKey> = members.collect();
-        if !members.iter().all(|member| seats.members.contains(member)) {
+        let are_drawn = members.iter().all(|member| seats.members.contains(member));
+        let Some(quorum) = seats.founders_quorum(members.len()).filter(|_| are_drawn) else {
             return Err(BeaconError::OtherMembers { shard });
-        }
-        check_committee(
+        };
+        check_with_quorum(
             &self.state.parameters,
             self.verifier,
             committee,
             shard,
             self.epoch_after(shard),
             &members,
+            || quorum,
         )?;
         let drawn = seats.drawn;
         let committee = committee.clone();
@@ -258,11 +261,19 @@ impl Beacon {
             let Some((committee, start, drawn)) = self.heir(shard) else {
                 continue;
             };
+            let state = self.shard_mut(shard);
             let anchor = Anchor {
                 epoch: next,
-                ..self.shard_mut(shard).anchor
+                ..state.anchor
             };
+            // Where the committee that is lost never began, the last certificate is still that of the one before it.
+            let last = state.stopped.as_ref().and_then(|stopped| stopped.last);
+            let never_began = last.is_some_and(|last| last.epoch != state.term.key.epoch);
+            let before = state.ended.take().filter(|_| never_began);
             self.go_over(committee, drawn, (start.height, None), anchor, effects);
+            if let (Some(ended), Some(before)) = (&mut self.shard_mut(shard).ended, before) {
+                (ended.term, ended.forked) = (before.term, before.forked);
+            }
         }
     }
 

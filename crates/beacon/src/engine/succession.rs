@@ -48,7 +48,11 @@ impl Beacon {
         if header.epoch != state.term.key.epoch {
             return Err(self.refuse_other_term(state, certificate));
         }
-        self.require_above(state, certificate)?;
+        // Any certificate of the term will do: else whoever anchors it first would keep the committee out.
+        let is_above = match self.require_above(state, certificate) {
+            Err(BeaconError::AnchorBehind { .. }) if header.height >= state.term.key.first => false,
+            above => above.map(|()| true)?,
+        };
         let sitting = state.term.committee.members().iter();
         let sitting: Vec<IdentityKey> = sitting.map(|member| member.identity).collect();
         let members = members(seats, &sitting, &succession.members);
@@ -92,10 +96,13 @@ impl Beacon {
             self.epoch_after(shard),
             &next,
         )?;
-        let anchor = Anchor {
-            height: header.height,
-            hash: Some(header.hash()),
-            epoch: self.state.record.epoch,
+        let anchor = match is_above {
+            true => Anchor {
+                height: header.height,
+                hash: Some(header.hash()),
+                epoch: self.state.record.epoch,
+            },
+            false => state.anchor,
         };
         let drawn = seats.drawn;
         effects.push(Effect::Turn {

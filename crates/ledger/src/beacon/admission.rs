@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate_beacon::{BeaconError, Operation};
 use quorate_types::{Decode, RejectCode, TransactionId};
 
-use super::{OPERATIONS_MAX, SharedBeacon, code_of, require_holder};
+use super::{OPERATIONS_MAX, SharedBeacon, code_of, require_holder, require_known};
 use crate::ledger::Execution;
 
 /// What waits at one validator. Each operation was tried on the newest state and would have been taken.
@@ -22,7 +22,7 @@ pub enum BeaconRefusal {
     #[error("it is pending already")]
     AlreadyPending,
     /// Too many wait.
-    #[error("{OPERATIONS_MAX} operations wait already")]
+    #[error("too many operations wait already")]
     Full,
     /// It would be rejected.
     #[error("{code}")]
@@ -69,11 +69,30 @@ impl BeaconAdmission {
     /// # Errors
     /// [`BeaconRefusal::AlreadyPending`], [`BeaconRefusal::Full`].
     pub fn reserve(&mut self, bytes: &[u8]) -> Result<(TransactionId, BeaconTrial), BeaconRefusal> {
+        self.reserve_among(bytes, Self::PENDING_MAX - 1)
+    }
+
+    /// The same for the seed that the validator brings itself, for which the last place is kept: without it there is no draw.
+    ///
+    /// # Errors
+    /// As [`Self::reserve`].
+    pub fn reserve_seed(
+        &mut self,
+        bytes: &[u8],
+    ) -> Result<(TransactionId, BeaconTrial), BeaconRefusal> {
+        self.reserve_among(bytes, Self::PENDING_MAX)
+    }
+
+    fn reserve_among(
+        &mut self,
+        bytes: &[u8],
+        places: usize,
+    ) -> Result<(TransactionId, BeaconTrial), BeaconRefusal> {
         let id = TransactionId::of_bytes(bytes);
         if self.pending.contains(&id) {
             return Err(BeaconRefusal::AlreadyPending);
         }
-        if self.pending.len() >= Self::PENDING_MAX {
+        if self.pending.len() >= places {
             return Err(BeaconRefusal::Full);
         }
         self.pending.insert(id);
@@ -108,6 +127,7 @@ impl BeaconTrial {
         let operation = operation.map_err(|_| rejected(RejectCode::BadEncoding))?;
         require_holder(&operation).map_err(rejected)?;
         let mut next = self.0.with(Clone::clone);
+        require_known(&operation, next.rules()).map_err(rejected)?;
         next.try_next(&operation)
             .map_err(|error| BeaconRefusal::Rejected {
                 code: code_of(&error),

@@ -133,14 +133,17 @@ impl Ceremony {
 }
 
 /// Requires that whoever enrols holds its identity, and the key that its share is to be encrypted to.
-pub(super) fn require_signed(enrol: &Enrol, checked: &mut bool) -> Result<(), RejectCode> {
+pub(super) fn require_signed(
+    enrol: &Enrol,
+    context: &[u8],
+    checked: &mut bool,
+) -> Result<(), RejectCode> {
     once(checked)?;
     let by = &enrol.identity;
     identity::require_holder(by).map_err(|_| RejectCode::BadSignature)?;
     let signed = enrol.signed_bytes();
     identity::verify(by, DomainTag::Enrol, &signed, &enrol.signature)
         .map_err(|_| RejectCode::BadSignature)?;
-    let context = Enrol::context(&enrol.chain, enrol.epoch, by);
-    verify_key_proof(&enrol.encryption_key, &context, &enrol.proof)
+    verify_key_proof(&enrol.encryption_key, context, &enrol.proof)
         .map_err(|_| RejectCode::BadSignature)
 }

@@ -4,8 +4,8 @@ pub use quorate_dkg::Keys;
 use quorate_types::limits::{ADDRESS_BYTES_MAX, COMMITTEE_MAX};
 use quorate_types::{
     CeremonyId, CodecError, Decode, Encode, EncryptionKey, Enrol, Epoch, EpochProof, Height,
-    IdentityKey, Reader, RulesNumber, TranscriptHash, ValidatorIndex, codec_struct, decode_flag,
-    decode_option, encode_list, encode_option,
+    IdentityKey, Reader, RejectCode, RulesNumber, TranscriptHash, ValidatorIndex, codec_struct,
+    decode_flag, decode_option, encode_list, encode_option,
 };
 
 /// Numbers of the pieces.
@@ -103,7 +103,7 @@ pub struct Enrolled {
     pub seat: Seat,
     /// The number of its enrolment.
     pub sequence: u64,
-    /// When that was ordered.
+    /// When that was ordered; or when the ceremony was given up that has used the key.
     pub height: Height,
     /// Whether a ceremony has used the key: the next one needs another.
     pub spent: bool,
@@ -262,6 +262,36 @@ impl Enrolments {
             spent: false,
         };
         self.0.insert(place, new);
+    }
+
+    /// Notes the key of before with which a ceremony begins for somebody who is away: should that be given up, it is known nowhere else.
+    pub(super) fn put_away(&mut self, seat: Seat, height: Height) {
+        let place = self
+            .0
+            .binary_search_by_key(&seat.identity, |it| it.seat.identity);
+        if let Err(place) = place
+            && self.0.len() < usize::from(ENROLLED_MAX)
+        {
+            let away = Enrolled {
+                seat,
+                sequence: 0,
+                height,
+                spent: true,
+            };
+            self.0.insert(place, away);
+        }
+    }
+
+    /// Refuses a key that somebody else has here, or in `others`: no ceremony can be held in which a key comes twice.
+    pub(super) fn require_own(&self, enrol: &Enrol, others: &[Seat]) -> Result<(), RejectCode> {
+        let mut seats = self.0.iter().map(|it| &it.seat).chain(others);
+        let is_taken = |seat: &Seat| {
+            seat.encryption_key == enrol.encryption_key && seat.identity != enrol.identity
+        };
+        match seats.any(is_taken) {
+            true => Err(RejectCode::BadEncoding),
+            false => Ok(()),
+        }
     }
 
     /// The number after which somebody must enrol again, if it must. `keys` are the encryption keys that it has at hand.

@@ -125,7 +125,10 @@ impl<'a> Vacancy<'a> {
                 return Err(RejectCode::DoneAlready);
             }
         }
-        require_signed(&enrol, checked)?;
+        let context =
+            Enrol::context_of_draw(&self.chain, enrol.epoch, &enrol.identity, self.seats.drawn);
+        require_signed(&enrol, &context, checked)?;
+        enrolled.require_own(&enrol, &[])?;
         enrolled.put(enrol, self.height);
         self.write(piece::ENROLLED, &enrolled);
         Ok(())
@@ -210,7 +213,7 @@ impl<'a> Vacancy<'a> {
         let enough = self.height >= self.seats.until && found >= usize::from(least);
         let Some(quorum) = self
             .seats
-            .quorum(found)
+            .founders_quorum(found)
             .filter(|_| enough || found == drawn)
         else {
             return;

@@ -453,8 +453,11 @@ fn under_the_first_rules_shards_turn_by_hand_alone() {
     let (told, _) = state.prove(&DrawnSeats::key(SHARDS[0]));
     assert_eq!(told, None);
     let operation = succession(&mut world, SHARDS[0]);
-    let unknown = Some(RejectCode::BadEncoding);
-    assert_eq!(world.apply(&operation), unknown);
+    let (code, error) = (RejectCode::BadEncoding, None);
+    assert_eq!(world.apply(&operation), Some(code));
+    let mut admission = BeaconAdmission::new(world.ledger.beacon().unwrap());
+    let refused = admission.admit(&operation.to_bytes());
+    assert_eq!(refused, Err(BeaconRefusal::Rejected { code, error }));
 }
 
 #[test]
@@ -501,6 +504,11 @@ fn a_pool_takes_what_the_next_height_would() {
     assert!(!admission.is_pending(&id));
     let refused = admission.admit(&joins);
     assert!(matches!(refused, Err(BeaconRefusal::Rejected { .. })));
+
+    // Clients leave a place for the seed.
+    let taken = (0..=u8::MAX).take_while(|byte| admission.reserve(&[*byte]).is_ok());
+    assert_eq!(taken.count(), BeaconAdmission::PENDING_MAX - 1);
+    assert!(admission.reserve_seed(b"seed").is_ok());
 }
 
 #[test]

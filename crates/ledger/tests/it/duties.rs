@@ -379,6 +379,64 @@ fn who_is_away_gets_a_share_all_the_same() {
 }
 
 #[test]
+fn who_is_away_gets_a_share_also_after_a_ceremony_was_given_up() {
+    let mut world = World::new(8);
+    let seats = world.seats();
+    world.all_name(&seats);
+    world.run(&[0, 1, 2, 3]).expect("nobody is missing");
+    world.find_shares();
+
+    // The last one is not heard of in this term: its key is that of the one before.
+    world.all_name(&seats);
+    while world.ceremony().is_none() {
+        world.run_once(&[0, 1, 2]);
+    }
+    for _ in 0..150 {
+        world.execute(&[(0, Vec::new())]);
+    }
+    world.all_name(&[]);
+    assert!(world.ceremony().is_none());
+    let given_up = world.ledger.head().height.0 - 2;
+
+    world.all_name(&seats);
+    while world.ceremony().is_none() && world.ledger.head().height.0 < given_up + 2_100 {
+        world.run_once(&[0, 1, 2]);
+    }
+    assert!(world.ledger.head().height.0 >= given_up + 2_000);
+    world.run(&[0, 1, 2]).expect("three are enough");
+    world.find_shares();
+    world.assert_signs();
+}
+
+/// No ceremony could be held, and nobody would be to blame.
+#[test]
+fn two_do_not_enrol_with_one_key() {
+    let mut world = World::new(9);
+    let seats = world.seats();
+    let twin = |world: &mut World| {
+        let (first, second) = (world.member(0), world.member(1));
+        let known = world.people.get_mut(&second).unwrap().encryption.take();
+        let mut enrol = world.enrol(second);
+        world.people.get_mut(&second).unwrap().encryption = known;
+        let secret = world.people[&first].encryption.as_ref().unwrap();
+        let context = Enrol::context(&enrol.chain, enrol.epoch, &second);
+        enrol.encryption_key = secret.public();
+        enrol.proof = secret.prove(&context, &mut world.rng);
+        let identity = &world.people[&second].identity;
+        enrol.signature = identity.sign(DomainTag::Enrol, &enrol.signed_bytes());
+        world.order(1, &[Duty::Enrol(enrol)])
+    };
+    let enrol = world.enrol(world.member(0));
+    assert_eq!(world.order(0, &[Duty::Enrol(enrol)]), [None]);
+    assert_eq!(twin(&mut world), [Some(RejectCode::BadEncoding)]);
+
+    // Nor with the one that would serve again if the first stayed away.
+    world.all_name(&seats);
+    world.run(&[0, 1, 2, 3]).expect("nobody is missing");
+    assert_eq!(twin(&mut world), [Some(RejectCode::BadEncoding)]);
+}
+
+#[test]
 fn the_next_rules_are_the_lowest_that_all_who_are_ready_know() {
     let mut world = World::new(2);
     let later = RulesNumber(u16::MAX);

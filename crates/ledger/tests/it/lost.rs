@@ -94,12 +94,13 @@ fn beacon_without_a_shard() -> (World, Operation) {
 fn enrol(
     world: &World,
     member: usize,
-    epoch: Epoch,
+    seats: &DrawnSeats,
     rng: &mut ChaCha20Rng,
 ) -> (EncryptionSecret, Enrol) {
+    let epoch = seats.epoch;
     let secret = EncryptionSecret::generate(rng);
     let (identity, chain) = (&world.people[member], world.network().chain_of(LOST));
-    let context = Enrol::context(&chain, epoch, &identity.public());
+    let context = Enrol::context_of_draw(&chain, epoch, &identity.public(), seats.drawn);
     let mut enrol = Enrol {
         chain,
         epoch,
@@ -125,11 +126,26 @@ fn a_lost_shards_next_committee_gets_its_key_on_the_beacons_log() {
     // Who was drawn enrols, with the chain that it is to sit in.
     let mut secrets = Vec::new();
     for member in 0..4 {
-        let (secret, enrol) = enrol(&world, member, seats.epoch, &mut rng);
+        let (secret, enrol) = enrol(&world, member, &seats, &mut rng);
         let mut forged = enrol.clone();
         forged.address = "other.example:7102".into();
         let codes = world.run_by(1, &[Duty::Enrol(forged).to_bytes()]);
         assert_eq!(codes, [Some(RejectCode::BadSignature)]);
+        let mut with = |secret: &EncryptionSecret, context: Vec<u8>| {
+            let mut other = enrol.clone();
+            (other.encryption_key, other.proof) =
+                (secret.public(), secret.prove(&context, &mut rng));
+            other.signature = world.people[member].sign(DomainTag::Enrol, &other.signed_bytes());
+            world.run_by(1, &[Duty::Enrol(other).to_bytes()])
+        };
+        // Not with what it has said on the shard's own log, nor with another's key.
+        let (chain, epoch, identity) = (&enrol.chain, enrol.epoch, &enrol.identity);
+        let of_shard = Enrol::context(chain, epoch, identity);
+        assert_eq!(with(&secret, of_shard), [Some(RejectCode::BadSignature)]);
+        if let Some(taken) = secrets.first() {
+            let context = Enrol::context_of_draw(chain, epoch, identity, seats.drawn);
+            assert_eq!(with(taken, context), [Some(RejectCode::BadEncoding)]);
+        }
         let codes = world.run_by(1, &[Duty::Enrol(enrol).to_bytes()]);
         assert_eq!(codes, [None]);
         secrets.push(secret);

@@ -186,14 +186,13 @@ fn known(beacon: &Remote, answer: &GetBeaconResponse, shard: ShardId) -> Result<
     let mut shards = answer.shards.iter();
     let found = shards.find(|found| found.shard == shard.0);
     let found = found.ok_or_else(|| beacon.lies("the shard is missing"))?;
+    let stopped = found.stopped.as_ref();
     Ok(Known {
         epoch: Epoch(found.epoch()),
         height: Height(found.anchored_height()),
         has_next_key: found.has_next_key,
-        is_missed: found
-            .stopped
-            .as_ref()
-            .is_some_and(|stopped| stopped.shown_height.is_none()),
+        is_missed: stopped.is_some_and(|stopped| stopped.shown_height.is_none()),
+        is_lost: stopped.is_some_and(|stopped| !stopped.is_back),
     })
 }
 

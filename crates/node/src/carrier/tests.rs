@@ -22,7 +22,9 @@ use tokio::time::{Instant, sleep};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
-use super::{Bundles, Errand, Home, Known, Outcome, Place, Remote, STEP, Standing, Trouble};
+use super::{
+    Bundles, Errand, Home, Known, Outcome, Place, Remote, STEP, Standing, Trouble, anchor,
+};
 use crate::api::SubmitError;
 use crate::net::Calls;
 
@@ -279,6 +281,7 @@ fn a_key_that_was_made_does_not_keep_the_last_certificate_of_a_lost_shard_from_t
         height: Height(190),
         has_next_key,
         is_missed,
+        is_lost: is_missed,
     };
     assert!(known(3, false, false).awaits_key(Epoch(3)));
     assert!(!known(3, true, false).awaits_key(Epoch(3)));
@@ -286,4 +289,21 @@ fn a_key_that_was_made_does_not_keep_the_last_certificate_of_a_lost_shard_from_t
     assert!(!known(3, false, true).awaits_key(Epoch(3)));
     assert!(!known(4, false, true).awaits_key(Epoch(3)));
     assert!(!known(4, false, false).awaits_key(Epoch(3)));
+
+    // Somebody has shown a lower certificate than this survivor has, of the committee before the record's.
+    let shown = |epoch| Known {
+        is_missed: false,
+        ..known(epoch, false, true)
+    };
+    assert!(!shown(3).awaits_key(Epoch(3)));
+    let certificate = |height| Certificate {
+        header: Header {
+            epoch: Epoch(3),
+            ..certificate(Height(height)).header
+        },
+        signature: Signature([0; 48]),
+    };
+    assert!(anchor(certificate(191), shown(4)).is_some());
+    assert!(anchor(certificate(190), shown(4)).is_none());
+    assert!(anchor(certificate(191), known(4, false, false)).is_none());
 }

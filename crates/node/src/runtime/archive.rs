@@ -30,8 +30,7 @@ use self::receipts::Receipts;
 use self::stored::{
     BELOW, CERTIFICATES, CHECKPOINT, HEADERS, HISTORY, LOWEST, PLACE, Place, RECEIPTS, REPLAY_FROM,
     STATE, Standing, certified_prefix, decode_receipts, put_below, put_tail, stored_below,
-    stored_certificate, stored_header, stored_history, stored_lowest, stored_signature,
-    stored_tail,
+    stored_header, stored_history, stored_lowest, stored_signature, stored_tail,
 };
 use super::error::NodeError;
 use super::pruning::Floor;
@@ -382,7 +381,14 @@ impl Archive {
         first.map_or(recent.head, |first| Height(first.0.saturating_sub(1)))
     }
 
-    /// Writes certificates of stored heights that came since the last batch: once no more batches come.
+    /// The height up to which the tables have the certificates that there are.
+    pub(crate) fn stored(&self) -> Height {
+        let checkpoint = self.checkpoint();
+        let late = self.read().late_signatures.keys().next().copied();
+        late.map_or(checkpoint, |late| Height(late.0.saturating_sub(1)))
+    }
+
+    /// Writes certificates of stored heights that came since the last batch, where the next one cannot be waited for.
     pub(crate) fn write_late(&self) -> Result<(), NodeError> {
         let mut batch = Batch::new();
         for (height, signature) in &self.read().late_signatures {
@@ -404,11 +410,13 @@ impl Archive {
         self.read().lowest
     }
 
-    /// The highest of the certificates below the gap that state sync left.
-    pub(crate) fn stored_below(&self) -> Result<Option<Certificate>, NodeError> {
+    /// The header of a height, if that is among those below the gap that state sync left.
+    pub(crate) fn below_gap(&self, height: Height) -> Result<Option<Header>, NodeError> {
         match stored_below(&self.tables)? {
-            Some((_, highest)) => stored_certificate(&self.tables, highest),
-            None => Ok(None),
+            Some((from, to)) if (from..=to).contains(&height) => {
+                stored_header(&self.tables, height)
+            }
+            _ => Ok(None),
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard};
 
 use bytes::Bytes;
 use quorate_beacon::{Operation, Phase};
-use quorate_ledger::{BeaconAdmission, BeaconRefusal, SharedBeacon};
+use quorate_ledger::{BeaconAdmission, BeaconRefusal, BeaconTrial, SharedBeacon};
 use quorate_types::{Encode, Height, Outcome, ShardId, TransactionId};
 
 use super::error::NodeError;
@@ -62,17 +62,24 @@ impl Shared {
         let each = operations.into_iter().enumerate();
         each.map(
             |(place, bytes)| match place < BeaconAdmission::PENDING_MAX {
-                true => self.submit_operation(desk, bytes),
+                true => {
+                    let reserved = desk.admission().reserve(&bytes);
+                    self.submit_operation(desk, bytes, reserved)
+                }
                 false => Err(SubmitError::PoolFull { retry: RETRY_POOL }),
             },
         )
         .collect()
     }
 
-    fn submit_operation(&self, desk: &BeaconDesk, bytes: Bytes) -> Result<Accepted, SubmitError> {
+    fn submit_operation(
+        &self,
+        desk: &BeaconDesk,
+        bytes: Bytes,
+        reserved: Result<(TransactionId, BeaconTrial), BeaconRefusal>,
+    ) -> Result<Accepted, SubmitError> {
         let id = TransactionId::of_bytes(&bytes);
         // Neither is the desk locked for long, for execution needs it, nor while the archive is read.
-        let reserved = desk.admission().reserve(&bytes);
         let admitted = reserved.and_then(|(id, trial)| {
             let tried = trial.run(&bytes);
             tried.inspect_err(|_| desk.admission().dropped(&id))
@@ -125,7 +132,8 @@ impl Shared {
             return Ok(());
         };
         let seed = Operation::Seed(Box::new(certificate)).to_bytes();
-        if let Err(error) = self.submit_operation(desk, seed.into()) {
+        let reserved = desk.admission().reserve_seed(&seed);
+        if let Err(error) = self.submit_operation(desk, seed.into(), reserved) {
             tracing::debug!(%error, "the seed was brought by somebody else");
         }
         Ok(())

@@ -18,11 +18,13 @@ use quorate_types::{
 };
 use tokio_util::sync::CancellationToken;
 
+use super::addresses::{address_of, remember};
 use super::beacon::BeaconDesk;
+use super::dealings::share_of;
 use super::drawn::named;
 use super::error::NodeError;
-use super::forgetting::{forget_old_shares, key_in};
-use super::seats::{Applicant, address_of, remember, sequence_after, share_of};
+use super::forgetting::{Needed, forget_old_shares, key_in};
+use super::seats::{Applicant, sequence_after};
 use super::shared::Shared;
 use crate::kept::Kept;
 use crate::metrics::gauge;
@@ -150,8 +152,14 @@ impl Dealer {
         if !self.begun {
             let shared = &self.shared;
             let (committee, identity) = (&shared.committee, &self.identity.public());
-            let opener = ceremony(&state).and_then(|(newest, _)| key_in(&newest, identity));
-            let own = Some((self.share.public_key(), opener));
+            let newest = ceremony(&state).map(|(newest, _)| newest);
+            let enrolled = progress(&state).map(|it| it.enrolled).unwrap_or_default();
+            let needed = Needed::new(
+                self.share.public_key(),
+                newest.as_ref(),
+                &enrolled,
+                identity,
+            );
             forget_old_shares(
                 &shared.config,
                 Runner {
@@ -159,7 +167,7 @@ impl Dealer {
                     identity,
                 },
                 &self.kept,
-                own,
+                needed,
             )?;
             self.begun = true;
         }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use quorate_consensus::BlockError;
 use quorate_files::WriteError;
 use quorate_files::address::ListenAddress;
+use quorate_files::keystore::KeystoreError;
 use quorate_ledger::LedgerError;
 use quorate_store::disk::DiskError;
 use quorate_store::tables::TablesError;
@@ -31,7 +32,7 @@ pub enum NodeError {
     Keys(#[from] KeyError),
     /// A key that the validator makes for itself cannot be kept, or opened.
     #[error(transparent)]
-    Kept(#[from] quorate_files::keystore::KeystoreError),
+    Kept(#[from] KeystoreError),
     /// The validator cannot ask for a seat.
     #[error("a seat in the next committee: {0}")]
     Seat(String),
@@ -279,6 +280,7 @@ impl NodeError {
             Self::Log(error) => return error.passing(),
             Self::System { error, .. }
             | Self::WriteTerm(WriteError::Io { source: error, .. })
+            | Self::Kept(KeystoreError::Write(WriteError::Io { source: error, .. }))
             | Self::Started(StartedError::Mark(WriteError::Io { source: error, .. })) => {
                 error.into()
             }

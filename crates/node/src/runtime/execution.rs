@@ -261,7 +261,7 @@ fn end_term(
     let made = quorate_ledger::duties::ceremony(&state)
         .filter(|(made, _)| made.epoch == committee.epoch());
     if let Some((made, _)) = made
-        && let Err(error) = super::seats::remember(&shared.data_dir, &made.seats)
+        && let Err(error) = super::addresses::remember(&shared.data_dir, &made.seats)
     {
         tracing::warn!(%error, "the next members' addresses are not noted, and an old share may have to be erased by hand");
     }

@@ -5,11 +5,11 @@ use std::path::Path;
 
 use quorate_files::config::Config;
 use quorate_files::keystore::{self, KeystoreError};
-use quorate_ledger::duties::record::Ceremony;
+use quorate_ledger::duties::record::{Ceremony, Enrolments};
 use quorate_types::{EncryptionKey, IdentityKey, ThresholdKey};
 
+use super::addresses::came_by_itself;
 use super::error::NodeError;
-use super::seats::came_by_itself;
 use crate::kept::{self, Kept};
 use crate::started::Runner;
 
@@ -33,30 +33,58 @@ pub(super) fn key_in(ceremony: &Ceremony, own: &IdentityKey) -> Option<Encryptio
     Some(seat.encryption_key)
 }
 
+/// What a member needs, whatever it has run with before. Who has left needs nothing.
+#[derive(Default)]
+pub(super) struct Needed {
+    /// Its present share, and the one that the newest ceremony has made for it: the chain may have its word that it holds that.
+    shares: Vec<ThresholdKey>,
+    /// Its key in the newest ceremony, and the one that the next may begin with.
+    openers: Vec<EncryptionKey>,
+}
+
+impl Needed {
+    pub(super) fn new(
+        present: ThresholdKey,
+        newest: Option<&Ceremony>,
+        enrolled: &Enrolments,
+        own: &IdentityKey,
+    ) -> Self {
+        let enrolled = enrolled.0.iter().find(|it| it.seat.identity == *own);
+        let enrolled = enrolled.map(|it| it.seat.encryption_key);
+        let opener = newest.and_then(|newest| key_in(newest, own));
+        let made = newest.and_then(|newest| {
+            let shares = &newest.made.as_ref()?.keys.shares;
+            shares.get(newest.index_of(own)?.position()).copied()
+        });
+        Self {
+            shares: std::iter::once(present).chain(made).collect(),
+            openers: opener.into_iter().chain(enrolled).collect(),
+        }
+    }
+}
+
 /// A committee sits that does without this validator, or with a new share of it: the shares that it ran with before are of no use, and
-/// dangerous, also the operator's. Unless the committee changed by hand: then operators erase what they made. `own` is the present share,
-/// with the validator's key in the newest ceremony.
+/// dangerous, also the operator's. Unless the committee changed by hand: then operators erase what they made.
 #[inline]
 pub(super) fn forget_old_shares(
     config: &Config,
     runner: Runner<'_>,
     kept: &Kept,
-    own: Option<(ThresholdKey, Option<EncryptionKey>)>,
+    Needed { shares, openers }: Needed,
 ) -> Result<(), KeystoreError> {
-    let ((own, opener), present) = (own.unzip(), runner.committee.epoch());
-    kept.forget_shares(own.as_slice(), runner)?;
-    kept.founding().forget_used(own.as_slice(), runner)?;
+    kept.forget_shares(&shares, runner)?;
+    kept.founding().forget_used(&shares, runner)?;
     // What opened those is of no more use either.
-    kept.forget_encryption(opener.flatten().as_slice(), present)?;
+    kept.forget_encryption(&openers, runner.committee.epoch())?;
     let Ok(named) = config.read_again() else {
         return Ok(());
     };
     if !came_by_itself(&config.data_dir, runner.committee) {
         return Ok(());
     }
-    let shares = [Some(named.share_keystore), named.next_share_keystore];
-    for path in shares.into_iter().flatten() {
-        let is_another = kept::opens(&path).is_some_and(|key| Some(key) != own);
+    let paths = [Some(named.share_keystore), named.next_share_keystore];
+    for path in paths.into_iter().flatten() {
+        let is_another = kept::opens(&path).is_some_and(|key| !shares.contains(&key));
         if is_another && runner.has_spent(&path) {
             erase(&path)?;
         }

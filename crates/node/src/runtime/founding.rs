@@ -15,19 +15,20 @@ use quorate_ledger::duties::epochs::vouched;
 use quorate_ledger::duties::record::{Ceremony, Enrolments, Made, piece};
 use quorate_sync::{Root, Term};
 use quorate_types::{
-    ChainId, Committee, Decode, Duty, Encode, Epoch, EpochProof, Genesis, Height, Ready,
+    ChainId, Committee, Decode, Duty, Encode, Enrol, Epoch, EpochProof, Genesis, Height, Ready,
     RulesNumber, ShardId, StateKey, TermStart, ValidatorIndex,
 };
 use tokio_util::sync::CancellationToken;
 
+use super::addresses::{address_of, remember};
+use super::dealings::{Pieces, Source, beacon, share_of};
 use super::error::NodeError;
-use super::seats::{Applicant, Pieces, address_of, kept, pieces, remember, share_of};
+use super::seats::{Applicant, kept};
 use super::shared::Shared;
 use super::standing_by::StandingBy;
 use super::term;
-use crate::carrier::{Draws, Remote, reach};
+use crate::carrier::{Draws, Remote};
 use crate::kept::Kept;
-use crate::net::Authorities;
 use crate::random::generator;
 
 /// Pause between two looks at the beacon.
@@ -61,18 +62,18 @@ impl Founder {
         let Some(network) = &genesis.network else {
             return Ok(None);
         };
-        let mut known = config.shards.iter();
-        let beacon = known.find(|shards| ShardId(shards.shard) == ShardId::BEACON);
         let address = address_of(config, &secrets.identity.public());
-        let (Some(beacon), Some(kept)) = (beacon, kept(config, &secrets)) else {
+        let Some(kept) = kept(config, &secrets) else {
             return Ok(None);
         };
         let kept = kept.founding();
         if genesis.shard == ShardId::BEACON || check_reachable(&address).is_err() {
             return Ok(None);
         }
-        let authorities = || Authorities::read(config.ca_file.as_deref());
-        let remotes = reach(&beacon.endpoints, authorities)?;
+        let remotes = beacon(config)?;
+        if remotes.is_empty() {
+            return Ok(None);
+        }
         let draws = Draws::new(network, genesis.shard, remotes);
         Ok(draws.map(|draws| Self {
             draws,
@@ -131,12 +132,14 @@ impl Founder {
             ));
         };
         let said = ceremony.ready.iter().any(|holder| holder.member == me);
-        let Some((share, message)) = self.share(beacon, &ceremony, made, me).await? else {
-            return Ok(Some(
-                "the dealings on the beacon's log give this validator no share",
-            ));
-        };
-        if !said {
+        let own = made.keys.shares.get(me.position());
+        // The dealings are megabytes, which the others may still be fetching.
+        if !(said && own.is_some_and(|own| self.kept.has_share(own))) {
+            let Some((share, message)) = self.share(beacon, &ceremony, made, me).await? else {
+                return Ok(Some(
+                    "the dealings on the beacon's log give this validator no share",
+                ));
+            };
             let ready = Ready {
                 ceremony: ceremony.id,
                 rules: self.rules,
@@ -171,7 +174,8 @@ impl Founder {
             // Not one that the shard's own ceremonies may know.
             let mut rng = generator();
             let secret = self.kept.new_encryption(seats.epoch, &mut rng)?;
-            let duty = applicant.enrol_with(&secret, seats.epoch, after, &mut rng);
+            let context = Enrol::context_of_draw(&self.chain, seats.epoch, &own, seats.drawn);
+            let duty = applicant.enrol_with(&secret, seats.epoch, after, &context, &mut rng);
             beacon.submit(duty.to_bytes()).await?;
         }
         Ok("this shard is lost: this validator enrols with the beacon to go on there")
@@ -188,14 +192,7 @@ impl Founder {
         let Some(wanted) = made.keys.shares.get(me.position()) else {
             return Ok(None);
         };
-        let found = pieces(|number| {
-            let (beacon, shard) = (beacon.clone(), self.shard);
-            Box::pin(async move {
-                let piece = beacon.piece(shard, number).await.ok().flatten();
-                piece.map(Arc::from)
-            })
-        });
-        let Some(found) = found.await else {
+        let Some(found) = Source::Beacon(beacon.clone(), self.shard).pieces().await else {
             return Ok(None);
         };
         let Some(case) = case_of(&found) else {

@@ -25,16 +25,18 @@ pub(crate) enum Lane {
     Joiners,
     /// The operator's and the validator's own.
     Own,
+    /// Writing down certificates for those who join, one after the other. On a full disk it waits.
+    Keeping,
 }
 
 /// The places of each [`Lane`].
-pub(crate) struct Lanes([Arc<Semaphore>; 5]);
+pub(crate) struct Lanes([Arc<Semaphore>; 6]);
 
 impl Default for Lanes {
     fn default() -> Self {
         let cores = available_parallelism().map_or(1, NonZeroUsize::get);
         let submissions = (2 * cores).clamp(4, 128);
-        Self([16, submissions, 32, 2, 16].map(|places| Arc::new(Semaphore::new(places))))
+        Self([16, submissions, 32, 2, 16, 1].map(|places| Arc::new(Semaphore::new(places))))
     }
 }
 

@@ -21,7 +21,8 @@ const CONSENT_HEIGHTS: u64 = 10_000;
 /// How many heights an own consent may take to be ordered before it is said again.
 const AGAIN_AFTER: u64 = 200;
 
-/// How many heights what somebody brought for the committee's change may take before something else of the same kind is taken.
+/// How many heights what somebody brought for the committee's change must be past, and ordered, before something else of the same kind is
+/// taken.
 const NEXT_DUTY_AFTER: u64 = 20;
 
 /// What anybody may bring for the committee's change.
@@ -40,11 +41,11 @@ enum Kind {
 }
 
 /// A duty that was taken from a client.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 struct Brought {
     id: TransactionId,
     at: Height,
-    /// It may count for nothing all the same: of one block one duty is verified.
+    /// It may have been refused all the same, and be right later.
     is_ordered: bool,
 }
 
@@ -128,10 +129,19 @@ impl Shared {
                     return Ok(id.into());
                 }
             }
-            Some(other) if at.0 < other.at.0.saturating_add(NEXT_DUTY_AFTER) => {
+            // A block takes one of all kinds: more would pile up before this validator's own.
+            Some(other)
+                if !other.is_ordered || at.0 < other.at.0.saturating_add(NEXT_DUTY_AFTER) =>
+            {
                 return Err(SubmitError::PoolFull { retry: RETRY_POOL });
             }
             _ => check().map_err(SubmitError::Rejected)?,
+        }
+        let mut naming = self.naming();
+        match naming.brought.get(&kind) {
+            now if now == lately.as_ref() => {}
+            Some(quicker) if quicker.id == id => return Ok(id.into()),
+            _ => return Err(SubmitError::PoolFull { retry: RETRY_POOL }),
         }
         let pushed = self.push(vec![bytes]).into_iter();
         pushed.collect::<Result<Vec<()>, _>>()?;
@@ -140,7 +150,7 @@ impl Shared {
             at,
             is_ordered: false,
         };
-        self.naming().brought.insert(kind, brought);
+        naming.brought.insert(kind, brought);
         Ok(id.into())
     }
 

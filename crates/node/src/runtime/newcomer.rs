@@ -16,8 +16,10 @@ use quorate_sync::Term;
 use quorate_types::{Decode, Encode, Epoch, Genesis, Height};
 use tonic::transport::Channel;
 
+use super::addresses::{address_of, remember};
+use super::dealings::ANSWER_TIMEOUT;
 use super::error::NodeError;
-use super::seats::{ANSWER_TIMEOUT, Applicant, address_of, kept, remember};
+use super::seats::{Applicant, kept};
 use super::standing_by::StandingBy;
 use super::term;
 use crate::carrier::{Remote, reach};

@@ -48,7 +48,7 @@ use super::room::Room;
 use super::sync::Points;
 use super::waiting;
 use super::workers::Workers;
-use crate::api::Head;
+use crate::api::{Head, ViewError};
 use crate::conviction::Conviction;
 use crate::metrics::Metrics;
 
@@ -149,6 +149,8 @@ pub(crate) struct Shared {
     own_round: AtomicU64,
     /// The highest height whose own share may have left.
     voted: AtomicU64,
+    /// The height up to which certificates were written down for somebody who joins.
+    kept: AtomicU64,
     pub(crate) window: watch::Sender<Window>,
     pub(crate) status: Mutex<CoreStatus>,
     pub(crate) evidence: Mutex<Found>,
@@ -291,6 +293,7 @@ impl Shared {
             changed: watch::Sender::new(0),
             own_round: AtomicU64::new(0),
             voted: AtomicU64::new(0),
+            kept: AtomicU64::new(0),
             window: watch::Sender::new(Window::default()),
             status: Mutex::default(),
             evidence: Mutex::default(),
@@ -427,6 +430,27 @@ impl Shared {
         if let Err(error) = kept {
             tracing::error!(%error, count, "transactions that waited for a block are lost: clients must send them again");
         }
+    }
+
+    /// The height up to which a restart would find all certificates, and the blocks that bring their heights back.
+    pub(crate) fn kept(&self) -> Height {
+        Height(self.kept.load(Ordering::Relaxed)).max(self.archive.stored())
+    }
+
+    /// Waits until a certified height is [kept](Self::kept).
+    pub(crate) fn keep(&self, height: Height) -> Result<(), ViewError> {
+        let (kept, certified) = (self.kept(), self.archive.certified());
+        if kept >= height {
+            return Ok(());
+        }
+        self.when_durable().recv().or(Err(ViewError::Stopped))?;
+        let written = self.archive.keep_certificates(kept);
+        if let Err(error) = written.and_then(|_| self.archive.write_late()) {
+            self.fail(error);
+            return Err(ViewError::Stopped);
+        }
+        self.kept.fetch_max(certified.0, Ordering::Relaxed);
+        Ok(())
     }
 
     /// Whether the node is being stopped.

@@ -3,8 +3,8 @@
 use alloc::boxed::Box;
 
 use quorate_types::{
-    Committee, Encode, Epoch, EpochRecordHash, Height, IdentityKey, LastUsed, Placement,
-    RulesNumber, ShardId, Stop, TermStart,
+    Committee, Encode, Epoch, EpochRecordHash, Height, IdentityKey, LastUsed, NextCommittee,
+    Placement, RulesNumber, ShardId, Stop, TermStart,
 };
 
 use super::super::build::*;
@@ -17,7 +17,11 @@ const SHARD: ShardId = ShardId(1);
 
 /// A beacon that has heard nothing of shard 1 since a certificate of height 4.
 fn silent() -> Walk {
-    let mut walk = Walk::new(Placement::Drawn { seats: 4 });
+    silent_of(4)
+}
+
+fn silent_of(seats: u32) -> Walk {
+    let mut walk = Walk::new(Placement::Drawn { seats });
     walk.beacon.set_rules(RulesNumber(2));
     let record = walk.beacon.record().hash();
     walk.take(anchor(naming(&walk.sitting(1), 4, record)));
@@ -184,8 +188,86 @@ fn what_is_void_stays_void_when_the_next_committee_is_lost_too() {
     assert!(walk.beacon.stopped(SHARD).is_some());
     let void = walk.refuse(anchor(naming(&sitting, 9, first_record())));
     assert!(matches!(void, BeaconError::AboveLast { .. }), "{void}");
+    walk.take(anchor(last.clone()));
+    assert_eq!(walk.beacon.stopped(SHARD).unwrap().shown, Some(Height(4)));
+
+    // Nor of the third committee: the first one's certificate is still all that anybody has.
+    turn(&mut walk, 8);
+    let third = self::founders(&walk, 600);
+    walk.beacon.found(&third).unwrap();
+    for from in [2, 3] {
+        let said = says(&walk, from, 4);
+        walk.take(said);
+    }
+    for epoch in 9..=11 {
+        turn(&mut walk, epoch);
+    }
+    assert_eq!(walk.beacon.key(SHARD).unwrap().epoch, Epoch(2));
+    let void = walk.refuse(anchor(naming(&sitting, 9, first_record())));
+    assert!(matches!(void, BeaconError::AboveLast { .. }), "{void}");
     walk.take(anchor(last));
     assert_eq!(walk.beacon.stopped(SHARD).unwrap().shown, Some(Height(4)));
+    let bytes = walk.beacon.to_bytes();
+    assert_eq!(Beacon::restore(&bytes, &Fake).unwrap().to_bytes(), bytes);
+}
+
+#[test]
+fn a_shard_that_is_lost_at_its_turn_outlives_founders_that_never_begin() {
+    let mut walk = Walk::new(Placement::Drawn { seats: 4 });
+    walk.beacon.set_rules(RulesNumber(2));
+    let sitting = walk.sitting(1);
+    walk.take(anchor(naming(&sitting, 4, first_record())));
+    turn(&mut walk, 1);
+    let seats = walk.beacon.seats(SHARD).unwrap().clone();
+    let members = sitting.members().iter().map(|it| it.identity);
+    let members: alloc::vec::Vec<IdentityKey> = members.collect();
+    let next = seats.next(&members, |_| true).unwrap();
+    let next = committee(SHARD, seats.epoch, group_key(600), &next.seats);
+    let (certificate, proof) = certified_with(&sitting, 7, &next, first_record());
+    let shown = Succession::of(&next, &seats, &members, certificate, proof).unwrap();
+    walk.take(Operation::Succession(Box::new(shown)));
+    let mut epochs = 2..30;
+    let mut until = |walk: &mut Walk, is_so: fn(&Beacon) -> bool| {
+        while !is_so(&walk.beacon) {
+            turn(walk, epochs.next().unwrap());
+        }
+    };
+
+    // Its last certificate names a committee that does nothing, and neither do those who come after.
+    let last = last_of(&sitting, 9, &next);
+    for key in [700, 800] {
+        until(&mut walk, |beacon| beacon.is_vacant(SHARD));
+        walk.beacon.found(&founders(&walk, key)).unwrap();
+        walk.take(anchor(last.clone()));
+        for from in [2, 3] {
+            let said = says(&walk, from, 9);
+            walk.take(said);
+        }
+        until(&mut walk, |beacon| beacon.stopped(SHARD).is_none());
+        assert_eq!(walk.beacon.key(SHARD).unwrap().group_key, group_key(key));
+    }
+}
+
+#[test]
+fn two_quorums_of_founders_share_an_honest_one_whoever_is_missing() {
+    let mut walk = silent_of(10);
+    turn(&mut walk, 3);
+    let mut seats = walk.beacon.seats(SHARD).unwrap().clone();
+    let seven = committee(SHARD, seats.epoch, group_key(500), &seats.members[..7]);
+    let (expected, found) = (6, 5);
+    let refused = Err(BeaconError::OtherQuorum { expected, found });
+    assert_eq!(walk.beacon.found(&seven), refused);
+
+    for drawn in 4..=NextCommittee::MEMBERS_MAX {
+        seats.members = (0..u32::from(drawn)).map(identity).collect();
+        let liars = (drawn - 1) / 3;
+        for came in (drawn - liars).max(4)..=drawn {
+            let quorum = seats.founders_quorum(came.into()).unwrap();
+            assert!(2 * quorum - came > liars, "{came} of {drawn}");
+        }
+        let all = usize::from(drawn);
+        assert_eq!(seats.founders_quorum(all), seats.quorum(all));
+    }
 }
 
 /// What shard 1 had heard of when it was last heard.

@@ -185,13 +185,12 @@ fn nobody_sits_who_was_not_drawn() {
         BeaconError::Keys { shard: SHARD }
     );
 
-    // What is anchored stays.
+    // What is anchored stays, and whoever anchors first keeps nobody out.
     walk.take(anchor(certificate_of(&sitting, 8)));
-    let behind = refused(&mut walk, &proof);
-    assert!(
-        matches!(behind, BeaconError::AnchorBehind { .. }),
-        "{behind}"
-    );
+    let mut late = walk.beacon.clone();
+    assert!(late.apply(height, &succession(&proof)).is_ok());
+    assert_eq!(late.successor(SHARD), Some(&good));
+    assert_eq!(late.anchored(SHARD), Some(Height(8)));
     let proof = shown(&walk, &good, 9);
     walk.take(succession(&proof));
     let again = refused(&mut walk, &proof);

@@ -57,16 +57,15 @@ impl World {
             Operation::Succession(shown) => {
                 let shard = shown.certificate.header.shard;
                 let (at, height) = (place(shard), shown.certificate.header.height.0);
-                if height <= self.anchored[at] {
-                    return Err(Violation::Anchor);
-                }
                 // If it was the last one, the record is there already.
                 let next = self.beacon.successor(shard);
                 let next = next.or_else(|| self.beacon.committee(shard)).unwrap();
                 if !self.made.contains(&next.hash()) {
                     return Err(Violation::Turn);
                 }
-                self.book_anchor(&shown.certificate);
+                if height > self.anchored[at] {
+                    self.book_anchor(&shown.certificate);
+                }
             }
             Operation::Anchor(certificate) => {
                 let shard = certificate.header.shard;

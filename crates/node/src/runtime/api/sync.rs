@@ -13,6 +13,18 @@ use crate::api::{SyncSource, ViewError};
 use crate::runtime::archive::withdrawals;
 use crate::runtime::lanes::Lane;
 
+impl Service {
+    /// Waits until a restart would find the certificates up to a certified height. Whoever hears of it may join there, and then signs
+    /// nothing below: no quorum may be left to make them again.
+    async fn keep(&self, height: Height) -> Result<(), ViewError> {
+        if height <= self.shared.kept() {
+            return Ok(());
+        }
+        let kept = self.read(Lane::Keeping, move |shared| shared.keep(height));
+        kept.await
+    }
+}
+
 impl SyncSource for Service {
     fn term(&self) -> Option<Term> {
         self.shared.term.clone()
@@ -46,7 +58,7 @@ impl SyncSource for Service {
     }
 
     async fn point(&self, height: Option<Height>) -> Result<Option<Point>, ViewError> {
-        self.read(Lane::Peers, move |shared| {
+        let point = self.read(Lane::Peers, move |shared| {
             let found = shared.points.find(height, shared.archive.certified());
             let found = found.and_then(|height| Some((height, shared.points.snapshot(height)?)));
             let point = found.map(|(height, state)| {
@@ -56,8 +68,12 @@ impl SyncSource for Service {
                 })
             });
             point.transpose()
-        })
-        .await
+        });
+        let point = point.await?;
+        if let Some(point) = &point {
+            self.keep(point.certificate.header.height).await?;
+        }
+        Ok(point)
     }
 
     fn keep_for(&self, member: ValidatorIndex, point: Height) {
@@ -96,6 +112,7 @@ impl SyncSource for Service {
         if to < lowest {
             return Err(ViewError::Pruned { lowest });
         }
+        self.keep(to).await?;
         let from = to.0.saturating_sub(u64::from(count) - 1).max(lowest.0);
         let count = u32::try_from(to.0 - from + 1).unwrap_or(count);
         self.read(Lane::Joiners, move |shared| {

@@ -1,5 +1,5 @@
 //! Certificates above the checkpoint. The log brings their heights back, but only a quorum can sign them again: who is left of a lost
-//! committee needs them to show where its shard goes on (SH20).
+//! committee needs them to show where its shard goes on (SH20), and who has let another member join may be the last to have them.
 
 use quorate_store::tables::{Batch, Table};
 use quorate_types::{Certificate, Decode, Encode, HeaderHash, Height, Reader, Signature};

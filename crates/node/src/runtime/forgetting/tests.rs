@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::dealer::deal;
+use quorate_dkg::Keys;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
-use quorate_types::Epoch;
+use quorate_ledger::duties::record::{Enrolled, Made, Makers, Seat};
+use quorate_types::{CeremonyId, Epoch, Height, TranscriptHash};
 use tempfile::TempDir;
 
 use super::*;
@@ -58,7 +60,7 @@ impl Home {
         let lines = members.map(|member| format!("{} there:1\n", member.identity.to_hex()));
         let addresses = self.config.data_dir.join("addresses");
         std::fs::write(addresses, lines.collect::<String>()).unwrap();
-        forget_old_shares(&self.config, runner, &self.kept, None).unwrap();
+        forget_old_shares(&self.config, runner, &self.kept, Needed::default()).unwrap();
     }
 
     fn enrol(&self, epoch: u64) -> EncryptionKey {
@@ -83,6 +85,57 @@ fn who_has_left_keeps_what_it_has_enrolled_with_since() {
     assert!(!home.share.exists());
     let kept = keys.map(|key| home.kept.has_encryption(&key));
     assert_eq!(kept, [false, false, true, true]);
+}
+
+/// The chain may have its word that it holds it, and asks for nothing more.
+#[test]
+fn a_start_spares_the_share_of_the_next_term() {
+    let (home, sitting) = (Home::new(), committee(4));
+    let runner = ada(&sitting);
+    let dealt = deal(4, 3, &mut generator());
+    let keep = |index: usize| {
+        home.kept
+            .keep_share(&dealt.secrets[index], &mut generator())
+    };
+    let (next, stray) = (keep(0).unwrap(), keep(1).unwrap());
+    let seat = Seat {
+        identity: *runner.identity,
+        encryption_key: home.enrol(5),
+        address: "there:1".into(),
+    };
+    let keys = Keys {
+        group: dealt.group,
+        shares: dealt.shares_public,
+    };
+    let newest = Ceremony {
+        epoch: Epoch(5),
+        id: CeremonyId([0; 32]),
+        began: Height(1),
+        makers: Makers::Sitting,
+        quorum: 3,
+        seats: vec![seat],
+        dealings: Vec::new(),
+        made: Some(Made {
+            transcript: TranscriptHash([0; 32]),
+            keys,
+        }),
+        ready: Vec::new(),
+    };
+    let present = kept::opens(&home.share).unwrap();
+    let old = home.enrol(4);
+    let away = Enrolments(vec![Enrolled {
+        seat: Seat {
+            encryption_key: old,
+            ..newest.seats[0].clone()
+        },
+        sequence: 0,
+        height: Height(1),
+        spent: true,
+    }]);
+    let needed = Needed::new(present, Some(&newest), &away, runner.identity);
+    forget_old_shares(&home.config, runner, &home.kept, needed).unwrap();
+    assert!(home.share.exists() && next.exists() && !stray.exists());
+    assert!(home.kept.has_encryption(&old));
 }
 
 #[test]

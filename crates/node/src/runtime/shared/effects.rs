@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::sync_channel;
+use std::sync::mpsc::{Receiver, sync_channel};
 
 use quorate_types::{Commit, FinalityShare, Round};
 use quorate_validator::{Effect, Input, Record};
@@ -78,11 +78,9 @@ impl Shared {
                 }
                 Effect::Checkpoint(checkpoint) => {
                     // A checkpoint rests on blocks that may not be durable yet, and on none that come later.
-                    let (done, durable) = sync_channel(1);
-                    let _ = self.journal.send(JournalItem::Barrier(done));
                     self.execute(ExecutionItem::Checkpoint {
                         checkpoint,
-                        durable,
+                        durable: self.when_durable(),
                     });
                 }
                 Effect::Certified(certificate) => {
@@ -115,6 +113,13 @@ impl Shared {
         if leaves {
             self.wake_streams();
         }
+    }
+
+    /// Resolves once all is durable that the log was given so far; to an error if the log ends before.
+    pub(super) fn when_durable(&self) -> Receiver<()> {
+        let (done, durable) = sync_channel(1);
+        let _ = self.journal.send(JournalItem::Barrier(done));
+        durable
     }
 
     /// Tells which own blocks a commit has.

@@ -7,8 +7,10 @@ use quorate_types::{Committee, Genesis, ValidatorIndex};
 use quorate_validator::KeyError;
 
 use super::options::StartOptions;
+use crate::runtime::addresses::complete_peers;
 use crate::runtime::error::NodeError;
-use crate::runtime::seats::{self, complete_peers};
+use crate::runtime::forgetting::Needed;
+use crate::runtime::seats::{self, Lack};
 use crate::runtime::term::{self, present};
 use crate::runtime::{forgetting, rival};
 use crate::started::{self, Runner};
@@ -48,14 +50,18 @@ impl Seat {
                 committee: &committee,
                 identity: &own,
             };
-            forgetting::forget_old_shares(config, runner, kept, None)?;
+            forgetting::forget_old_shares(config, runner, kept, Needed::default())?;
         }
         let waits = how.stand_by || how.lost_disk;
         let mut may_sit = seats::may_sit(&committee, kept.as_ref(), secrets);
+        let mut lack = None;
         let me = loop {
             if waits && !may_sit {
                 let known = (&committee, term.as_ref());
-                let found = term::stand_by(config, genesis, known, secrets, how.lost_disk).await?;
+                // Those who have the dealings may answer later; or the members have gone on without it.
+                let again = lack == Some(Lack::Unheard);
+                let found = term::stand_by(config, genesis, known, secrets, how.lost_disk, again);
+                let found = found.await?;
                 (committee, term) = (found.committee.clone(), Some(found));
             }
             let Some(me) = committee.index_of(&own) else {
@@ -72,8 +78,9 @@ impl Seat {
                 return Err(NodeError::Left { epoch });
             };
             complete_peers(config, &committee);
-            let is_lost = seats::take(config, &committee, me, secrets).await?;
-            if !(is_lost && waits) {
+            let is_refounded = term.as_ref().is_some_and(Term::is_refounded);
+            lack = seats::take(config, &committee, is_refounded, me, secrets).await?;
+            if !(lack.is_some() && waits) {
                 break me;
             }
             may_sit = false;

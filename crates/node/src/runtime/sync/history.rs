@@ -69,7 +69,7 @@ impl Backfill {
                 // The node is about to start again, and goes on from there.
                 return Ok(0);
             }
-            if self.skip_stored(&mut history).await? {
+            if self.skip_stored(wanted, &mut history).await? {
                 continue;
             }
             let peer = turn % self.peers.len().max(1);
@@ -101,12 +101,10 @@ impl Backfill {
         Ok(count)
     }
 
-    /// Whether the tables hold what is wanted next, from before this node fell behind: nothing of that is fetched again.
-    async fn skip_stored(&self, history: &mut History) -> Result<bool, NodeError> {
-        let Some(below) = self.shared.archive.stored_below()? else {
-            return Ok(false);
-        };
-        if history.wanted() != Some(below.header.height) || !history.expects(&below.header) {
+    /// Whether the tables hold what is wanted next, from before this node fell behind: no more of that is fetched again.
+    async fn skip_stored(&self, wanted: Height, history: &mut History) -> Result<bool, NodeError> {
+        let stored = self.shared.archive.below_gap(wanted)?;
+        if !stored.is_some_and(|header| history.expects(&header)) {
             return Ok(false);
         }
         blocking(&self.shared, |shared| shared.archive.join_history()).await?;

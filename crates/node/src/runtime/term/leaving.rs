@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_ledger::StateChunk;
@@ -36,14 +38,18 @@ use crate::tasks;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause before all peers are asked again.
 const PAUSE: Duration = Duration::from_millis(500);
+/// How long a member stands by, and enrols, before it looks for its share again.
+const AGAIN_AFTER: Duration = Duration::from_secs(20);
 
-/// Waits until a committee sits that has this validator, with a share that it may find, and writes it down.
+/// Waits until a committee sits that has this validator, with a share that it may find, and writes it down. That is a later one than
+/// the one that is known; or that one `again`, after a while.
 pub(crate) async fn stand_by(
     config: &Config,
     genesis: &Genesis,
     (committee, term): (&Committee, Option<&Term>),
     secrets: &Secrets,
     lost_disk: bool,
+    again: bool,
 ) -> Result<Term, NodeError> {
     let word = Word::spread(config, genesis, term, secrets).await?;
     let mut peers = peers(config, genesis, secrets)?;
@@ -87,8 +93,19 @@ pub(crate) async fn stand_by(
             tokio::time::sleep(PAUSE).await;
         }
     };
+    let known = async {
+        match term.filter(|_| again) {
+            Some(known) => {
+                tokio::time::sleep(AGAIN_AFTER)
+                    .map(|()| known.clone())
+                    .await
+            }
+            None => std::future::pending().await,
+        }
+    };
     let found = tokio::select! {
         found = waiting => Ok(found),
+        known = known => Ok(known),
         () = shown.stop_requested() => Err(NodeError::StopRequested),
         () = look_now_and_then(&mut founder, &shown) => unreachable!("it goes on for ever"),
     };
@@ -105,8 +122,10 @@ async fn look(
     genesis: &Genesis,
     sits: &(impl Fn(&Term) -> bool + Sync),
 ) -> Option<Term> {
-    for (_, peer) in peers {
-        if let Some(term) = ask(peer, genesis).await.filter(sits) {
+    let asked = peers.iter_mut().map(|(_, peer)| ask(peer, genesis));
+    let mut asked: FuturesUnordered<_> = asked.collect();
+    while let Some(answer) = asked.next().await {
+        if let Some(term) = answer.filter(sits) {
             return Some(term);
         }
     }

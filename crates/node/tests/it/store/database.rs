@@ -10,7 +10,7 @@ use quorate_node::database::{
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_store::tables::{Batch, Table, Tables, TablesError, TablesOptions};
 use quorate_store::wal::WalError;
-use quorate_types::{Blake3, DomainTag, Execution, Header, Height};
+use quorate_types::{Blake3, Decode, DomainTag, Encode, Execution, Header, Height};
 
 use super::committee::{Committee, SIZE, copy_directory, stop_all, until, until_settled};
 
@@ -23,6 +23,8 @@ const CERTIFICATE: usize = Header::LENGTH + 48;
 const BUCKETS: Table = Table("outcome_buckets");
 pub(super) const SINGLE: Table = Table("outcomes");
 const ENTRY: usize = 45;
+/// Where a store says how far it is.
+const PLACE: Table = Table("place");
 
 /// A committee that ran and was stopped. Its logs have many segments.
 async fn stopped(seed: u64) -> Committee {
@@ -118,10 +120,14 @@ pub(super) fn changed(
 
 /// The tables in the first member's data directory, or in a copy of it.
 pub(super) fn tables_in(committee: &Committee, data: &Path) -> Tables {
+    tables_of(committee, data, 0)
+}
+
+fn tables_of(committee: &Committee, data: &Path, index: u16) -> Tables {
     let random = std::fs::read(data.join("store-id")).unwrap();
     let id = Blake3::new(DomainTag::Store)
         .chain(committee.chain())
-        .chain(committee.genesis.members[0].identity)
+        .chain(committee.genesis.members[usize::from(index)].identity)
         .chain(random)
         .finish();
     Tables::open(data.join("tables.redb"), &TablesOptions::new(id)).unwrap()
@@ -187,6 +193,29 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Certificates);
     assert!(matches!(fault, Fault::NoCertificate { height: Height(7) }));
+    // A directory says itself which heights have certificates, and must not leave out that of its state.
+    let state = exported.state_height.unwrap().0;
+    let copy = changed(&committee, "left-out", |batch, _| {
+        batch.put(PLACE, "lowest", Height(state + 1).to_bytes());
+    });
+    let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Certificates);
+    assert!(matches!(fault, Fault::NoCertificate { .. }), "{fault}");
+    let copy = changed(&committee, "uncertified", |batch, _| {
+        batch.delete(Table("certificates"), state.to_be_bytes());
+    });
+    let checks = verify(&committee, &copy).unwrap();
+    assert_good(&checks);
+    let found = checks.into_iter().find(|check| check.part == Part::State);
+    assert!(found.unwrap().note.unwrap().contains("nothing proves it"));
+    let copy = changed(&committee, "unlinked", |batch, tables| {
+        batch.put(PLACE, "lowest", Height(8).to_bytes());
+        let header = tables.get(Table("headers"), &key).unwrap().unwrap();
+        let mut header = Header::from_bytes(&header).unwrap();
+        header.transactions_total += 1;
+        batch.put(Table("headers"), key, header.to_bytes());
+    });
+    let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
+    assert!(matches!(fault, Fault::Chain { height: Height(8) }));
     let copy = changed(&committee, "receipts", |batch, tables| {
         let other = tables.get(Table("receipts"), &key).unwrap().unwrap();
         let paid = tables.range(
@@ -241,7 +270,8 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
     let copy = changed(&committee, "evidence", |_, _| ());
     let line =
         |author| format!("{{\"kind\":\"bad_coin_share\",\"author\":{author},\"round\":9}}\n");
-    std::fs::write(copy.join("evidence.jsonl"), line(3)).unwrap();
+    let torn = line(3) + &line(2)[..20];
+    std::fs::write(copy.join("evidence.jsonl"), torn).unwrap();
     let checks = verify(&committee, &copy).unwrap();
     assert_good(&checks);
     assert_eq!(checked(&checks, Part::Evidence), 1);
@@ -331,6 +361,8 @@ async fn a_directory_that_is_in_use_missing_or_of_somebody_else_is_refused() {
         &Pruning::default(),
         &mut |_, _, _| (),
     );
+    assert!(matches!(busy, Err(DatabaseError::Busy { .. })), "{busy:?}");
+    let busy = database::import(&directory(&committee, &data, 0), &data, &mut |_, _, _| ());
     assert!(matches!(busy, Err(DatabaseError::Busy { .. })), "{busy:?}");
     stop_all(vec![seat]).await;
     assert_good(&verify(&committee, &data).unwrap());
@@ -476,6 +508,11 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
     }
     refuse(bytes[..bytes.len() - 1].to_vec());
     refuse([&bytes[..], &[0]].concat());
+    let mut last = Header::from_bytes(&bytes[HEAD..][..Header::LENGTH]).unwrap();
+    last.height = Height(u64::MAX);
+    let heights = [last.height, last.height, Height(0)].map(|height| height.to_bytes());
+    let signature = &bytes[HEAD + Header::LENGTH..];
+    refuse([&bytes[..40], &heights.concat(), &last.to_bytes(), signature].concat());
 
     // A validator that lost everything takes the history from the file and joins the others.
     let data = committee.data_dir(3);
@@ -501,8 +538,18 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
     let checks = database::verify(&place, &mut |_, _, _| ()).unwrap();
     assert_good(&checks);
     assert_eq!(checked(&checks, Part::Certificates), written.to.0);
+    // Pruning begins no log, which would hide that one is lost.
+    std::fs::create_dir(data.join("log")).unwrap();
+    database::prune(&place, &Pruning::default(), &mut |_, _, _| ()).unwrap_err();
+    std::fs::remove_dir(data.join("log")).unwrap();
+    // The others have only the end of what the file has.
+    let mut batch = Batch::new();
+    batch.put(PLACE, "lowest", Height(100).to_bytes());
     let mut members = Vec::new();
     for index in 0..3 {
+        let tables = tables_of(&committee, &committee.data_dir(index), index);
+        tables.commit(&batch).unwrap();
+        drop(tables);
         members.push(committee.start(index).await);
     }
     until("the others go on", || async {

@@ -1,7 +1,11 @@
 //! Validators that missed too much join at the tip, take part, and serve the history in time.
 
+use quorate_node::net::{PeerTls, peer_channel};
 use quorate_node::{Node, NodeError, StartOptions};
-use quorate_types::{Execution, Height};
+use quorate_rpc::peer::v1::GetCertificatesRequest;
+use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
+use quorate_store::disk::MemoryDisk;
+use quorate_types::{Execution, Height, ValidatorIndex};
 
 use super::committee::{Committee, Seat, stop_all, until, until_settled};
 
@@ -97,6 +101,36 @@ async fn a_validator_that_missed_everything_joins_and_is_needed() {
     reach(&seats, height + 20).await;
     assert_agree(&seats, 1).await;
     stop_all(seats).await;
+}
+
+/// Who hears of them may join there, and then no quorum may be left to sign them again.
+#[tokio::test(flavor = "multi_thread")]
+async fn certificates_that_a_joiner_has_heard_of_outlive_a_crash() {
+    let committee = Committee::new(40);
+    let (log, tables) = (MemoryDisk::new(), MemoryDisk::new());
+    let witness = committee.start_on_disks(0, log.clone(), tables.clone());
+    let witness = witness.await.unwrap();
+    let others = vec![committee.start(1).await, committee.start(2).await];
+    reach(std::slice::from_ref(&witness), 20).await;
+    stop_all(others).await;
+
+    let members = committee.genesis.committee().unwrap();
+    let tls = PeerTls::new(&members, ValidatorIndex(3), &committee.secrets(3).identity).unwrap();
+    let address = witness.node.addresses().peer.to_string();
+    let channel = peer_channel(&tls, ValidatorIndex(0), &address).unwrap();
+    let height = witness.certified().await;
+    let to_height = Some(height);
+    let mut joiner = SyncServiceClient::new(channel);
+    let asked = joiner.get_certificates(GetCertificatesRequest { to_height });
+    asked.await.unwrap();
+
+    let (mut log, mut tables) = (log.copy(), tables.copy());
+    log.crash(1);
+    tables.crash(1);
+    witness.node.shutdown().await.unwrap();
+    let alone = vec![committee.start_on_disks(0, log, tables).await.unwrap()];
+    reach(&alone, height).await;
+    stop_all(alone).await;
 }
 
 /// It may be a liar, alone with certificates of heights that the others need this validator's shares for.
