@@ -93,9 +93,11 @@ fn honest_dealings_are_valid() {
 
 /// With 63 shares the blinds of the proof reach almost to the top of their bits.
 #[test]
-fn an_honest_dealing_with_the_largest_blinds_is_valid() {
+fn honest_dealings_with_the_largest_blinds_are_valid() {
     let setup = Members::new(63, &[43]);
-    setup.validate(&[None], &setup.deal(&[None], 1)).unwrap();
+    for seed in 2..5 {
+        setup.validate(&[None], &setup.deal(&[None], seed)).unwrap();
+    }
 }
 
 #[test]
