@@ -62,6 +62,7 @@ impl Beacon {
             shard,
             self.epoch_after(shard),
             &members,
+            None,
         )
     }
 

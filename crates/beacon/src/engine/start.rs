@@ -65,6 +65,7 @@ impl Beacon {
                     shard,
                     committee.epoch(),
                     &members,
+                    None,
                 )
             };
             checked.map_err(|error| BeaconGenesisError::Committee { shard, error })?;
@@ -130,6 +131,8 @@ impl Shard {
 
 /// Checks what can be checked of a committee without its ceremony: that it is the one that was drawn, and its keys. That
 /// the group key is used nowhere else is the caller's to check.
+///
+/// Its quorum is that of its size, unless it must be a `raised` one.
 pub(super) fn check_committee(
     parameters: &Parameters,
     verifier: &dyn Verifier,
@@ -137,22 +140,7 @@ pub(super) fn check_committee(
     shard: ShardId,
     epoch: Epoch,
     members: &[IdentityKey],
-) -> Result<(), BeaconError> {
-    let quorum = || quorum(parameters, members.len());
-    check_with_quorum(
-        parameters, verifier, committee, shard, epoch, members, quorum,
-    )
-}
-
-/// The same where the quorum is not that of the committee's size.
-pub(super) fn check_with_quorum(
-    parameters: &Parameters,
-    verifier: &dyn Verifier,
-    committee: &Committee,
-    shard: ShardId,
-    epoch: Epoch,
-    members: &[IdentityKey],
-    quorum: impl FnOnce() -> u16,
+    raised: Option<u16>,
 ) -> Result<(), BeaconError> {
     let expected = parameters.chain_of(shard);
     if committee.chain() != expected {
@@ -173,7 +161,7 @@ pub(super) fn check_with_quorum(
     if committee.shard() != shard || committee.members().len() != members.len() || !drawn {
         return Err(BeaconError::OtherMembers { shard });
     }
-    let expected = quorum();
+    let expected = raised.unwrap_or_else(|| quorum(parameters, members.len()));
     if committee.quorum() != expected {
         return Err(BeaconError::OtherQuorum {
             expected,

@@ -16,7 +16,7 @@ use super::effect::Effect;
 use super::error::BeaconError;
 use super::operation::Answer;
 use super::seats::DrawnSeats;
-use super::start::check_with_quorum;
+use super::start::check_committee;
 use super::state::{Anchor, Last, Shard, Stopped, Successor, Term};
 #[cfg(test)]
 use crate::tests::Mutation;
@@ -232,14 +232,14 @@ impl Beacon {
         let Some(quorum) = seats.founders_quorum(members.len()).filter(|_| are_drawn) else {
             return Err(BeaconError::OtherMembers { shard });
         };
-        check_with_quorum(
+        check_committee(
             &self.state.parameters,
             self.verifier,
             committee,
             shard,
             self.epoch_after(shard),
             &members,
-            || quorum,
+            Some(quorum),
         )?;
         let drawn = seats.drawn;
         let committee = committee.clone();

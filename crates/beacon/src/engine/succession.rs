@@ -95,6 +95,7 @@ impl Beacon {
             shard,
             self.epoch_after(shard),
             &next,
+            None,
         )?;
         let anchor = match is_above {
             true => Anchor {
