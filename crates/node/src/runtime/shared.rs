@@ -150,7 +150,7 @@ pub(crate) struct Shared {
     /// The highest height whose own share may have left.
     voted: AtomicU64,
     /// The height up to which certificates were written down for somebody who joins.
-    kept: AtomicU64,
+    certificates_kept: AtomicU64,
     pub(crate) window: watch::Sender<Window>,
     pub(crate) status: Mutex<CoreStatus>,
     pub(crate) evidence: Mutex<Found>,
@@ -293,7 +293,7 @@ impl Shared {
             changed: watch::Sender::new(0),
             own_round: AtomicU64::new(0),
             voted: AtomicU64::new(0),
-            kept: AtomicU64::new(0),
+            certificates_kept: AtomicU64::new(0),
             window: watch::Sender::new(Window::default()),
             status: Mutex::default(),
             evidence: Mutex::default(),
@@ -433,13 +433,13 @@ impl Shared {
     }
 
     /// The height up to which a restart would find all certificates, and the blocks that bring their heights back.
-    pub(crate) fn kept(&self) -> Height {
-        Height(self.kept.load(Ordering::Relaxed)).max(self.archive.stored())
+    pub(crate) fn certificates_kept(&self) -> Height {
+        Height(self.certificates_kept.load(Ordering::Relaxed)).max(self.archive.stored())
     }
 
-    /// Waits until a certified height is [kept](Self::kept).
-    pub(crate) fn keep(&self, height: Height) -> Result<(), ViewError> {
-        let (kept, certified) = (self.kept(), self.archive.certified());
+    /// Waits until a certified height is [kept](Self::certificates_kept).
+    pub(crate) fn keep_certificates(&self, height: Height) -> Result<(), ViewError> {
+        let (kept, certified) = (self.certificates_kept(), self.archive.certified());
         if kept >= height {
             return Ok(());
         }
@@ -449,7 +449,8 @@ impl Shared {
             self.fail(error);
             return Err(ViewError::Stopped);
         }
-        self.kept.fetch_max(certified.0, Ordering::Relaxed);
+        self.certificates_kept
+            .fetch_max(certified.0, Ordering::Relaxed);
         Ok(())
     }
 

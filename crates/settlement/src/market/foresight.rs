@@ -10,7 +10,7 @@ use crate::limits::PAGE_MAX;
 use crate::operation::{Body, OracleStatement, SettlementStatement};
 
 impl Market {
-    /// Refuses what no price, and no time that passes, can make good. None for an operation that changes no prices.
+    /// Refuses what the state as it is would refuse, but for what the next price or a later time makes good. None for an operation that changes no prices.
     pub(super) fn foresee(&self, body: &Body) -> Option<Result<(), RejectCode>> {
         Some(match body {
             Body::OracleUpdate(statement, _) => self.foresee_round(statement),

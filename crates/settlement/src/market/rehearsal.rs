@@ -95,7 +95,7 @@ impl Market {
     /// What an operation would change in the margin of its [principals](SignedOperation::principals) if it was applied to
     /// the state as it is. Signatures, numbers and the last round are taken to be good. Margin is not tested where
     /// something pending could still provide it: see [`Market::require_hope`]. Operations that change prices are not
-    /// carried out and give nothing: they are refused only if they are past, or about nothing.
+    /// carried out and give nothing: of them only that is checked which takes no pricing.
     ///
     /// # Errors
     /// The code with which it would be rejected.

@@ -17,10 +17,12 @@ impl Service {
     /// Waits until a restart would find the certificates up to a certified height. Whoever hears of it may join there, and then signs
     /// nothing below: no quorum may be left to make them again.
     async fn keep(&self, height: Height) -> Result<(), ViewError> {
-        if height <= self.shared.kept() {
+        if height <= self.shared.certificates_kept() {
             return Ok(());
         }
-        let kept = self.read(Lane::Keeping, move |shared| shared.keep(height));
+        let kept = self.read(Lane::Keeping, move |shared| {
+            shared.keep_certificates(height)
+        });
         kept.await
     }
 }
