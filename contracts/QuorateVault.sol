@@ -25,6 +25,8 @@ contract QuorateVault {
     QuorateLight public light;
     bytes32 public chain;
 
+    uint128 private constant CAP_MAX = 1 << 91;
+
     address private immutable founder;
 
     struct Asset {
@@ -69,8 +71,9 @@ contract QuorateVault {
     }
 
     /// Takes a token from now on, as this asset of the market's genesis, with the same decimals. A deposit of an asset that the market
-    /// does not have is credited to nobody.
+    /// does not have is credited to nobody. So would be what a market has no room for: the cap is half of that at most.
     function list(uint32 asset, Token token, uint128 cap) external founding {
+        if (cap > CAP_MAX) revert AboveCap(CAP_MAX);
         assets[asset] = Asset(token, cap);
     }
 

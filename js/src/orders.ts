@@ -85,6 +85,8 @@ export class Signer {
   /** Signs an order: bytes for the venue. */
   order(order: Order): Signed {
     if (order.side !== "buy" && order.side !== "sell") throw new TypeError("side must be buy or sell");
+    // The chain reads it with a sign, and would sell at any price.
+    if (BigInt(order.limitPrice) >> 63n) throw new RangeError("limitPrice is out of range");
     const content = join(
       number(2, 2, "version"), unhex(order.chain, 32, "chain"), number(order.shard, 4, "shard"),
       unhex(this.account, 32, "account"), unhex(order.venue, 32, "venue"), number(order.instrument, 4, "instrument"),

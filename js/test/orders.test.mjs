@@ -33,6 +33,7 @@ test("what no order can say is refused", () => {
   const order = numbers(vectors.orders[0].order);
   assert.throws(() => signer.order({ ...order, lots: -1 }), /lots is out of range/);
   assert.throws(() => signer.order({ ...order, nonce: 2n ** 64n }), /nonce is out of range/);
+  assert.throws(() => signer.order({ ...order, limitPrice: 2n ** 63n }), /limitPrice is out of range/);
   assert.throws(() => signer.order({ ...order, side: "long" }), /side must be buy or sell/);
   assert.throws(() => signer.order({ ...order, venue: "00" }), /venue must be 64 hexadecimal digits/);
   assert.throws(() => new Signer(new Uint8Array(31)), /32 bytes/);

@@ -114,6 +114,9 @@ class Signer:
         """Signs an order: for the venue."""
         if order.side not in ("buy", "sell"):
             raise ValueError("side must be buy or sell")
+        # The chain reads it with a sign, and would sell at any price.
+        if order.limit_price >= 2**63:
+            raise ValueError("limit_price is out of range")
         content = _packed(
             "<H32sI 32s32sI ?QQI ?QQ",
             2, _id(order.chain), order.shard,

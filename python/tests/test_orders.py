@@ -48,7 +48,9 @@ class Orders(unittest.TestCase):
     def test_wrong(self) -> None:
         order = fields(VECTORS["orders"][0]["order"])
         signer = Signer(bytes(32))
-        wrong: Dict[str, Any] = {"lots": -1, "nonce": 2**64, "instrument": 2**32, "venue": "00", "side": "long"}
+        wrong: Dict[str, Any] = {
+            "lots": -1, "limit_price": 2**63, "nonce": 2**64, "instrument": 2**32, "venue": "00", "side": "long",
+        }
         for name, value in wrong.items():
             with self.subTest(name), self.assertRaises(ValueError):
                 signer.order(Order(**{**order, name: value}))

@@ -30,6 +30,9 @@ impl World {
         let token = chain.deploy("TestToken", &[SUPPLY.into()]).unwrap();
         let vault = chain.deploy("QuorateVault", &[]).unwrap();
         let quote = || Value::from(u64::from(QUOTE.0));
+        let beyond = U256::from((1_u128 << 91) + 1);
+        let beyond: [Value; 3] = [quote(), token.into(), beyond.into()];
+        assert_eq!(chain.call(vault, "list", &beyond).unwrap_err(), "AboveCap");
         let listed: [Value; 3] = [quote(), token.into(), CAP.into()];
         chain.call(vault, "list", &listed).unwrap();
         let approved: [Value; 2] = [vault.into(), SUPPLY.into()];
