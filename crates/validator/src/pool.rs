@@ -89,8 +89,8 @@ impl Pool {
         Ok(())
     }
 
-    /// Queues each that has room, as a copy: what waits does not keep alive the request that it came in. The copies are one
-    /// allocation, since they leave in the order in which they came.
+    /// Queues them up to the first that has no room, for those behind may follow on it. Each is a copy: what waits does not keep alive
+    /// the request that it came in. The copies are one allocation, since they leave in the order in which they came.
     #[inline]
     pub fn push_copies(
         &mut self,
@@ -98,8 +98,12 @@ impl Pool {
         transactions: Vec<Bytes>,
     ) -> Vec<Result<(), PoolFull>> {
         let (first, bytes_before) = (self.queue.len(), self.bytes);
-        let each = transactions.into_iter();
-        let results = each.map(|bytes| self.push(now, bytes)).collect();
+        let mut last = Ok(());
+        let each = transactions.into_iter().map(|bytes| {
+            last = last.and_then(|()| self.push(now, bytes));
+            last
+        });
+        let results = each.collect();
         let mut copies = BytesMut::with_capacity(self.bytes - bytes_before);
         for (_, transaction) in self.queue.range_mut(first..) {
             copies.extend_from_slice(transaction);
@@ -253,14 +257,14 @@ mod tests {
         let mut pool = Pool::new(limits(10, 9, 10));
         pool.push(Timestamp(1), vec![9].into()).unwrap();
         let request = Bytes::from_iter(0..100);
-        let parts = [0..3, 3..90, 90..92].map(|part| request.slice(part));
+        let parts = [0..3, 3..5, 5..90, 90..92].map(|part| request.slice(part));
         let results = pool.push_copies(Timestamp(2), parts.into());
         let taken: Vec<bool> = results.iter().map(Result::is_ok).collect();
-        assert_eq!(taken, [true, false, true]);
+        assert_eq!(taken, [true, true, false, false]);
         assert!(request.is_unique());
 
         let mut transactions = pool.take().transactions;
-        assert_eq!(transactions, [&[9][..], &[0, 1, 2], &[90, 91]]);
+        assert_eq!(transactions, [&[9][..], &[0, 1, 2], &[3, 4]]);
         let last = transactions.pop().unwrap();
         drop(transactions);
         assert_eq!(last.try_into_mut().unwrap().capacity(), 2);

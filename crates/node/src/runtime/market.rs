@@ -113,13 +113,7 @@ impl Shared {
                     Err(AdmissionError::Rejected(code)) => Err(SubmitError::Rejected(code)),
                 });
             }
-        }
-        let (places, bytes): (Vec<_>, Vec<_>) = admitted.into_iter().unzip();
-        for (place, pushed) in places.into_iter().zip(self.push(bytes)) {
-            if let (Err(error), Ok(Accepted { id, .. })) = (pushed, &results[place]) {
-                desk.admission().dropped(id);
-                results[place] = Err(error);
-            }
+            self.push_admitted(admitted, &mut results, |id| admission.dropped(id));
         }
         results
     }

@@ -97,9 +97,11 @@ impl Shared {
             let enough = self.knowledge.suffices(named);
             enough.map_err(|why| SubmitError::Refused { code, why })?;
         }
+        // Held meanwhile, or the name could be ordered before it is known to wait.
+        let mut naming = self.naming();
         let pushed = self.push(vec![bytes]).into_iter();
         pushed.collect::<Result<Vec<()>, _>>()?;
-        self.naming().waiting = Some(id);
+        naming.waiting = Some(id);
         Ok(id.into())
     }
 

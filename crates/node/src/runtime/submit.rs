@@ -253,20 +253,27 @@ impl Shared {
                 }
                 verdicts.push(Ok(id.into()));
             }
+            self.push_admitted(admitted, &mut verdicts, |id| admission.dropped(id));
         }
         self.accept_executed(&ids, &mut verdicts);
+        verdicts
+    }
+
+    /// Queues transactions, each with its place among the verdicts. The caller holds the admission meanwhile: else another request's
+    /// could overtake those that it was admitted behind.
+    pub(super) fn push_admitted(
+        &self,
+        admitted: Vec<(usize, Bytes)>,
+        verdicts: &mut [Result<Accepted, SubmitError>],
+        mut dropped: impl FnMut(&TransactionId),
+    ) {
         let (places, bytes): (Vec<_>, Vec<_>) = admitted.into_iter().unzip();
         for (place, pushed) in places.into_iter().zip(self.push(bytes)) {
             if let (Err(error), Ok(Accepted { id, .. })) = (pushed, &verdicts[place]) {
-                let mut admission = self
-                    .admission
-                    .lock()
-                    .expect("no thread panics while it holds the admission");
-                admission.dropped(id);
+                dropped(id);
                 verdicts[place] = Err(error);
             }
         }
-        verdicts
     }
 
     /// A transaction that was executed before is not out of sequence but done: submitting it again is harmless.
