@@ -83,7 +83,10 @@ impl Unpaid {
             (Body::Fund { .. }, _) => (Room::Keeping, Some(hash(self.prices))),
             // Each is the next page.
             (Body::ExpirePage { .. }, _) if is_sure => (Room::Others, None),
-            (Body::ExpirePage { .. }, _) => (Room::Others, Some([0; 32])),
+            (Body::ExpirePage { instrument, .. }, _) => {
+                let about = TransactionId::of_bytes(&instrument.to_bytes());
+                (Room::Keeping, Some(about.0))
+            }
             _ if statement.is_some() => (Room::Statements, Some(hash(0))),
             _ => (Room::Others, Some(hash(0))),
         };

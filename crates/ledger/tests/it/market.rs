@@ -10,7 +10,8 @@ use quorate_ledger::{
 use quorate_margin::{Terms, Verdict};
 use quorate_settlement::simulation::{ETH_FEED, Keys, QUOTE, listing_of, round_of};
 use quorate_settlement::{
-    Account, Body, Event, Expiry, Fill, Leg, Order, SignedOperation, SignedOrder, fills_of,
+    Account, Body, Event, Expiry, Fill, Leg, Order, SettlementStatement, SignedOperation,
+    SignedOrder, fills_of,
 };
 use quorate_types::{
     AccountId, Bucket, ChainId, Decode, DomainTag, Encode, EntryKey, Genesis, InstrumentId,
@@ -614,6 +615,43 @@ fn what_costs_nothing_keeps_out_no_price_and_no_keeper() {
     // Its place is free once it is executed.
     gate.commit(ME, &[hasty, sure, until(&fund, 1_001)]);
     assert_eq!(gate.offer(&until(&fund, 1_002)), Ok(vec![]));
+}
+
+#[test]
+fn pages_that_may_expire_wait_once_for_each_instrument() {
+    let mut gate = Gate::new();
+    let (expiry_ms, instruments) = (10_000, [2, 3].map(InstrumentId));
+    let listings = instruments.map(|id| listing_of(id, ETH_FEED, Terms::Future { expiry_ms }));
+    let listings = listings.map(|listing| gate.world.keys.list(listing));
+    assert_eq!(codes(&gate.commit(0, &listings)), [None; 2]);
+    for _ in 0..10 {
+        gate.commit(0, &[]);
+    }
+    let statement = SettlementStatement {
+        chain: gate.world.genesis.chain_id(),
+        feed: ETH_FEED,
+        expiry_ms,
+        price: PRICE,
+    };
+    let signature = gate.world.keys.certify(&statement.signing_bytes());
+    let settled = gate
+        .world
+        .keys
+        .sign(&[], Body::SettlePrice(statement, signature));
+    assert_eq!(gate.offer(&settled), Ok(vec![]));
+    let mut page = |instrument, accounts| {
+        let mut page = gate.world.keys.sign(
+            &[],
+            Body::ExpirePage {
+                instrument,
+                accounts,
+            },
+        );
+        page.operation.valid_until_round = Round(30);
+        gate.offer(&page)
+    };
+    assert_eq!(instruments.map(|id| page(id, 1)), [Ok(vec![]), Ok(vec![])]);
+    assert_eq!(page(instruments[0], 2), Err(RejectCode::DoneAlready.into()));
 }
 
 #[test]
