@@ -40,7 +40,7 @@ pub use download::{Blame, Download, Request};
 pub use history::{History, HistoryError};
 pub use offers::Offers;
 pub use point::{Place, Point, PointError, Trust, VerifiesGroup};
-pub use root::{Keys, Root, words};
+pub use root::{Keys, Root};
 pub use tail::{CommitRecord, Tail, TailError};
 pub use term::{Term, TermError};
 pub use withdrawals::{MissingWithdrawals, Withdrawal};

@@ -164,8 +164,7 @@ impl Keys {
 }
 
 /// What a chain's state has to vouch for the keys of its committees, of these epochs at most.
-#[must_use]
-pub fn words(state: &dyn Pieces, (first, last): (Epoch, Epoch)) -> Vec<EpochProof> {
+fn words(state: &dyn Pieces, (first, last): (Epoch, Epoch)) -> Vec<EpochProof> {
     let epochs = (first.0..=last.0).map(Epoch);
     epochs.filter_map(|epoch| vouched(state, epoch)).collect()
 }

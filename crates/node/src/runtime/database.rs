@@ -13,17 +13,19 @@ mod verify;
 
 use std::fs::File;
 use std::io::ErrorKind;
+use std::ops::{Bound, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 use quorate_files::WriteError;
-use quorate_ledger::duties::Pieces;
+use quorate_ledger::duties::record::piece;
+use quorate_ledger::duties::{Pieces, epochs};
 use quorate_ledger::{ChunkError, LedgerError};
 use quorate_store::tables::{Batch, Tables, TablesError};
 use quorate_store::wal::WalError;
-use quorate_sync::{Keys, Root, words};
+use quorate_sync::{Keys, Root};
 use quorate_types::{
     BlockRef, Certificate, CodecError, Decode, Encode, Epoch, EpochProof, Genesis, Header, Height,
     IdentityKey, Reader, SortedMap, StateKey, encode_list,
@@ -308,7 +310,7 @@ impl Directory<'_> {
     /// The beacon's words for the keys of all committees up to the stored state. Without a state: those that an import has brought.
     fn words(&self, tables: &Tables, head: Option<&Header>) -> Result<Vec<EpochProof>, NodeError> {
         match head.map(quorate_ledger::epoch_after) {
-            Some(last) => Ok(words(&StoredPieces(tables), (self.genesis.epoch, last))),
+            Some(last) => stored_words(tables, self.genesis.epoch..=last),
             None => imported_words(tables),
         }
     }
@@ -365,6 +367,30 @@ pub(super) fn imported_words(tables: &Tables) -> Result<Vec<EpochProof>, NodeErr
     };
     let Words(words) = Words::from_bytes(&imported).map_err(NodeError::stored("words"))?;
     Ok(words)
+}
+
+/// The beacon's words that a stored state has for some epochs. What is there is looked at, not each epoch: its header may name any.
+pub(super) fn stored_words(
+    tables: &Tables,
+    wanted: RangeInclusive<Epoch>,
+) -> Result<Vec<EpochProof>, NodeError> {
+    let [first, last] = [0, u32::MAX].map(|number| StateKey::Duty(number).to_bytes());
+    let (mut from, mut there) = (Bound::Included(first), Vec::new());
+    loop {
+        let range = (from.as_ref().map(Vec::as_slice), Bound::Included(&last[..]));
+        let Some((key, _)) = tables.range(STATE, range, 1)?.pop() else {
+            break;
+        };
+        if let Ok(StateKey::Duty(number)) = StateKey::from_bytes(&key) {
+            there.extend(number.checked_sub(piece::term(Epoch(0))));
+        }
+        from = Bound::Excluded(key);
+    }
+    there.sort_unstable();
+    let there = there.into_iter().map(|epoch| Epoch(epoch.into()));
+    let there = there.filter(|epoch| wanted.contains(epoch));
+    let words = there.filter_map(|epoch| epochs::vouched(&StoredPieces(tables), epoch));
+    Ok(words.collect())
 }
 
 /// The pieces of a stored state. What cannot be read is not there.

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use quorate_ledger::KeyRange;
+use quorate_ledger::duties::record::piece;
 use quorate_store::tables::{Batch, Table, Tables, TablesOptions};
 use quorate_store::wal::Position;
 use quorate_sync::CommitRecord;
@@ -12,11 +13,12 @@ use quorate_types::limits::{
     STATE_VALUE_BYTES_MAX, TRANSACTION_BYTES_MAX,
 };
 use quorate_types::{
-    AccountId, AssetId, BalanceDelta, BlockId, BlockRef, Bucket, Delta, Encode, Hash32, Header,
-    MarketEvent, Outcome, Receipt, RejectCode, Round, StateKey, TransactionId, ValidatorIndex,
+    AccountId, AssetId, BalanceDelta, BlockId, BlockRef, Bucket, Delta, Encode, Epoch, Hash32,
+    Header, MarketEvent, Outcome, Receipt, RejectCode, Round, StateKey, TransactionId,
+    ValidatorIndex,
 };
 
-use super::super::archive::stored::{RECEIPTS, decode_receipts, encode_receipts};
+use super::super::archive::stored::{RECEIPTS, STATE, decode_receipts, encode_receipts};
 use super::super::archive::{Archive, JoinedAt, withdrawals};
 use super::super::sync::Parts;
 use super::super::{database, term, waiting};
@@ -147,6 +149,12 @@ fn the_largest_row_of_every_table_is_read_back() {
     let word = present.vouched.clone().unwrap();
     let words = vec![word.clone(); database::WORDS_BYTES_MAX as usize / word.to_bytes().len()];
     database::put_imported_words(&mut batch, words.clone());
+    let far = Epoch(u64::from(u32::MAX / 2));
+    batch.put(
+        STATE,
+        StateKey::Duty(piece::term(far)).to_bytes(),
+        word.to_bytes(),
+    );
     tables.commit(&batch).unwrap();
     let stored = tables.get(RECEIPTS, &[0; 8]).unwrap().unwrap();
     assert!(decode_receipts(&stored).unwrap() == receipts);
@@ -155,6 +163,8 @@ fn the_largest_row_of_every_table_is_read_back() {
     assert_eq!(waiting::read(&tables).unwrap(), [transaction]);
     assert_eq!(term::recorded(&tables).unwrap(), Some(present));
     assert!(database::imported_words(&tables).unwrap() == words);
+    let up_to = |last| database::stored_words(&tables, Epoch(0)..=last).unwrap();
+    assert!(up_to(Epoch(u64::MAX)) == [word] && up_to(Epoch(far.0 - 1)).is_empty());
 
     let parts = Parts(&tables);
     assert!(parts.present(&point).unwrap().is_empty());
