@@ -122,6 +122,10 @@ impl Kept {
     ) -> Result<PathBuf, KeystoreError> {
         self.make_directory()?;
         let path = self.path(SHARE, &share.public_key().0);
+        // A crash may have left the file of one that was being destroyed.
+        if Keystore::inspect(&path).is_ok_and(|there| there.is_erased(&path)) {
+            fs::remove_file(&path).map_err(|source| failed(&path, source))?;
+        }
         match Keystore::create_erasable_share(share, &path, &self.passphrase, self.cost, rng) {
             Ok(()) | Err(WriteError::Exists { .. }) => Ok(path),
             Err(error) => Err(error.into()),

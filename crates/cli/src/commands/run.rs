@@ -29,7 +29,8 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut stop = Stop::watch(args.exit_with_parent)?;
     let mut supervisor = Supervisor::find();
     let mut config = share::locate(written.clone());
-    let mut secrets = open(&config, args.stand_by || args.lost_disk)?;
+    let identity = Secrets::open_newcomer(&config).or_fail(Kind::File)?;
+    let mut secrets = with_shares(identity, &config, args.stand_by || args.lost_disk)?;
     let usual = StartOptions {
         marked: true,
         stand_by: args.stand_by,
@@ -78,7 +79,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
             End::TooLate => {
                 written = Config::read(&args.config).or_fail(Kind::File)?;
                 config = share::locate(written.clone());
-                secrets = open(&config, how.stand_by || how.lost_disk)?;
+                secrets = with_shares(secrets, &config, how.waits())?;
                 how.join = false;
             }
             End::Left => {
@@ -102,13 +103,20 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     }
 }
 
-/// Opens the key stores. Whoever `waits` for a seat need not have a share, and neither does one that has left: it may be the only one
+/// Opens the shares. Whoever `waits` for a seat need not have a share, and neither does one that has left: it may be the only one
 /// who can tell the others who sits.
-fn open(config: &Config, waits: bool) -> Result<Secrets, Failure> {
+fn with_shares(secrets: Secrets, config: &Config, waits: bool) -> Result<Secrets, Failure> {
     match (share::is_missing(config), waits || share::has_left(config)) {
-        (false, _) => Secrets::open(config).or_fail(Kind::File),
-        (true, true) => Secrets::open_newcomer(config).or_fail(Kind::File),
-        (true, false) => Secrets::open(config).context(NO_SHARE).or_fail(Kind::File),
+        (false, _) => secrets.open_shares(config, None).or_fail(Kind::File),
+        (true, true) => Ok(Secrets {
+            share: None,
+            next_share: None,
+            ..secrets
+        }),
+        (true, false) => {
+            let opened = secrets.open_shares(config, None);
+            opened.context(NO_SHARE).or_fail(Kind::File)
+        }
     }
 }
 

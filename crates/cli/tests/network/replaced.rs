@@ -58,6 +58,8 @@ async fn a_validator_that_was_off_for_three_terms_is_told_that_it_was_replaced()
     assert_eq!(code, Some(0), "{story}");
     let told = "this validator is not in the committee any more";
     assert!(story.contains(told), "{story}");
+    // It has not seen how the committee changed, and so erases nothing.
+    assert!(story.contains("the old share still opens"), "{story}");
     joined.kill().unwrap();
     joined.wait().unwrap();
 }

@@ -19,7 +19,7 @@ use quorate_rpc::submit::v1::SubmitTransactionRequest;
 use quorate_types::{DomainTag, Duty, Encode, Epoch, IdentitySignature, Seats};
 
 use crate::committee::{Committee, connect, ended, finished, quorate, until};
-use crate::handover::run;
+use crate::handover::{identity, run};
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 
@@ -394,4 +394,29 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     committee.kill(0);
     let height = committee.highest(&[1, 2, 3]).await;
     committee.reach(&[1, 2, 3], height + 20).await;
+}
+
+/// All have lost power, and the one that had not made its share yet is back long before the others.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_without_its_share_waits_for_those_who_have_the_dealings() {
+    let mut committee = Committee::start();
+    committee.reach(&ALL, 5).await;
+    // The ceremony waits for everybody's enrolment: the last member goes away between its own and the third one's.
+    committee.kill(2);
+    name_the_same(&committee);
+    let third = identity(&committee.path("validator-2/identity.json")).to_hex();
+    let (waits, story) = (format!("not enrolled yet: {third}\n"), || committee.log(0));
+    until("three enrolments", story, async || story().contains(&waits)).await;
+    committee.kill(3);
+    committee.run(2);
+    until_in_epoch(&committee, &[0, 1, 2], 1).await;
+    (0..3).for_each(|index| committee.kill(index));
+    let [theirs, own] =
+        [0, 3].map(|index| Config::read(&committee.config(index)).unwrap().data_dir);
+    std::fs::copy(theirs.join("term"), own.join("term")).unwrap();
+
+    committee.run(3);
+    until_said(&committee, "standing by").await;
+    (0..3).for_each(|index| committee.run(index));
+    until_in_epoch(&committee, &ALL, 1).await;
 }

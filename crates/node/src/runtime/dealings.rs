@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use quorate_crypto::ShareSecret;
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_dkg::DEALING_BYTES_MAX;
@@ -14,6 +16,7 @@ use quorate_ledger::duties::record::{Ceremony, Seat, piece};
 use quorate_ledger::duties::{Case, ceremony};
 use quorate_rpc::peer::v1::GetPieceRequest;
 use quorate_types::{Committee, Deal, ShardId, ValidatorIndex};
+use tokio::time::Instant;
 
 use super::addresses::remember;
 use super::error::NodeError;
@@ -25,8 +28,8 @@ use crate::random::generator;
 
 /// How long a peer or an endpoint may take to answer.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often all members are asked for the dealings, and the pause in between.
-const ROUNDS: u32 = 40;
+/// For how long all members are asked for the dealings, and the pause between two times.
+const PATIENCE: Duration = Duration::from_secs(20);
 const PAUSE: Duration = Duration::from_millis(500);
 /// Most parts of a dealing.
 const PARTS_MAX: u16 = 17;
@@ -35,8 +38,10 @@ const _: () = assert!(PARTS_MAX as u32 * Deal::PART_BYTES as u32 >= DEALING_BYTE
 /// What came of asking the others.
 pub(super) enum Found {
     Share(PathBuf, ShareSecret),
-    /// More than f members have the dealings of this term or later ones, and none of them a share that opens here.
+    /// More than f members, or all who can be asked, have the dealings of this term or later ones, and none a share that opens here.
     Lost,
+    /// As many have answered, without those dealings: they are behind, or the committee has changed by hand.
+    Untold,
     /// Too few have answered.
     Unheard,
 }
@@ -52,10 +57,23 @@ pub(super) async fn find(
     let epoch = committee.epoch();
     tracing::info!(%epoch, "this validator sits and lacks its share: asking the others for the dealings");
     let mut end = Found::Unheard;
-    for _ in 0..ROUNDS {
+    let enough = usize::from(committee.faults() + 1).min(sources.len().max(1));
+    let until = Instant::now() + PATIENCE;
+    while Instant::now() < until {
         let mut without = 0;
-        for source in sources {
-            let Some(pieces) = source.pieces().await else {
+        // All at once, so that the silent ones cost one wait; dealings are large, and come from one at a time.
+        let asked = sources
+            .iter()
+            .map(|source| async move { (source, source.heads().await) });
+        let answers: Vec<_> = asked.collect::<FuturesUnordered<_>>().collect().await;
+        if answers.iter().filter(|(_, heads)| heads.is_some()).count() >= enough {
+            end = Found::Untold;
+        }
+        for (source, heads) in answers {
+            let Some(heads) = heads else {
+                continue;
+            };
+            let Some(pieces) = source.with_dealings(heads).await else {
                 continue;
             };
             let from = || recover(kept, committee, me, &pieces);
@@ -64,9 +82,9 @@ pub(super) async fn find(
                 let path = kept.keep_share(&share, &mut generator())?;
                 return Ok(Found::Share(path, share));
             }
-            without += u16::from(is_past(&pieces, committee));
+            without += usize::from(is_past(&pieces, committee));
         }
-        if without > committee.faults() {
+        if without >= enough {
             end = Found::Lost;
             break;
         }
@@ -109,10 +127,19 @@ pub(super) fn beacon(config: &Config) -> Result<Vec<Remote>, NodeError> {
 impl Source {
     /// The ceremony and its dealings. What they are worth shows when the share is there.
     pub(super) async fn pieces(&self) -> Option<Pieces> {
+        self.with_dealings(self.heads().await?).await
+    }
+
+    /// The ceremony, and who deals in it.
+    async fn heads(&self) -> Option<Pieces> {
         let mut pieces = Pieces::new();
         for number in [piece::CEREMONY, piece::DEALERS] {
             pieces.insert(number, self.ask(number).await?);
         }
+        Some(pieces)
+    }
+
+    async fn with_dealings(&self, mut pieces: Pieces) -> Option<Pieces> {
         let (ceremony, _) = ceremony(&pieces)?;
         let counted = ceremony.counted();
         let dealers: BTreeSet<_> = counted.iter().collect();
@@ -125,7 +152,7 @@ impl Source {
             for part in 0..parts.min(PARTS_MAX) {
                 let number = piece::part(dealer, part);
                 let part = self.ask(number).await?;
-                if part.len() > usize::from(Deal::PART_BYTES) {
+                if part.is_empty() || part.len() > usize::from(Deal::PART_BYTES) {
                     return None;
                 }
                 pieces.insert(number, part);
@@ -134,6 +161,7 @@ impl Source {
         Some(pieces)
     }
 
+    /// A member that does not have a piece gives an empty one.
     async fn ask(&self, number: u32) -> Option<Arc<[u8]>> {
         match self {
             Self::Member(peer) => {
@@ -142,8 +170,7 @@ impl Source {
                     ANSWER_TIMEOUT,
                     peer.get_piece(GetPieceRequest { number }),
                 );
-                let answer = asked.await.ok()?.ok()?.into_inner().piece;
-                (!answer.is_empty()).then(|| answer.to_vec().into())
+                Some(asked.await.ok()?.ok()?.into_inner().piece.to_vec().into())
             }
             Self::Beacon(beacon, shard) => Some(beacon.piece(*shard, number).await.ok()??.into()),
         }

@@ -79,14 +79,24 @@ pub(super) fn forget_old_shares(
     let Ok(named) = config.read_again() else {
         return Ok(());
     };
-    if !came_by_itself(&config.data_dir, runner.committee) {
+    let by_itself = came_by_itself(&config.data_dir, runner.committee);
+    // Who has left while it was off cannot tell how.
+    if !by_itself && runner.committee.index_of(runner.identity).is_some() {
         return Ok(());
     }
     let paths = [Some(named.share_keystore), named.next_share_keystore];
     for path in paths.into_iter().flatten() {
         let is_another = kept::opens(&path).is_some_and(|key| !shares.contains(&key));
-        if is_another && runner.has_spent(&path) {
+        if !is_another || !runner.has_spent(&path) {
+            continue;
+        }
+        if by_itself {
             erase(&path)?;
+        } else {
+            tracing::warn!(
+                share = %path.display(),
+                "the old share still opens: once the next committee runs, destroy its sealing key, the `*.sealing` beside it"
+            );
         }
     }
     Ok(())

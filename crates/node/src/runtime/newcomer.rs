@@ -124,6 +124,11 @@ impl<'a> Newcomer<'a> {
         }
     }
 
+    /// Whether the last one that was asked has answered, or all have failed.
+    pub(crate) fn has_tried(&self) -> bool {
+        self.failed == 0 || self.failed >= self.channels.len()
+    }
+
     async fn go_on(
         &mut self,
         seats: impl Fn(&Term) -> bool,

@@ -51,6 +51,8 @@ fn has_founded(kept: &Kept, epoch: Epoch) -> bool {
 pub(crate) enum Lack {
     /// It is in no dealings that members have.
     Lost,
+    /// Those who have answered have no such dealings, or not yet.
+    Untold,
     /// Too few have answered.
     Unheard,
 }
@@ -92,6 +94,7 @@ pub(crate) async fn take(
         match find(&kept, committee, me, &sources, &config.data_dir).await? {
             Found::Share(path, share) => found = Some((path, share)),
             Found::Lost => return Ok(Some(Lack::Lost)),
+            Found::Untold => return Ok(Some(Lack::Untold)),
             Found::Unheard => return Ok(Some(Lack::Unheard)),
         }
     }

@@ -180,4 +180,12 @@ async fn a_founder_that_is_late_takes_its_share_from_the_beacon() {
     let wanted = founders.members()[0].share_key;
     assert_eq!(secrets.next_share.unwrap().public_key(), wanted);
     assert!(kept.founding().has_share(&wanted));
+
+    // The one endpoint that it knows is believed, too, where the dealings have nothing for it.
+    let sources = beacon(&config).unwrap().into_iter();
+    let sources = sources.map(|remote| Source::Beacon(remote, ShardId(1)));
+    let (sources, founding): (Vec<_>, _) = (sources.collect(), kept.founding());
+    let other = ValidatorIndex(1);
+    let found = find(&founding, &founders, other, &sources, directory.path());
+    assert!(matches!(found.await.unwrap(), Found::Lost));
 }

@@ -196,3 +196,13 @@ fn a_share_that_the_configuration_names_is_erased_by_its_own_validator_alone() {
         assert_eq!(kept::opens(path).is_some(), stays);
     }
 }
+
+#[test]
+fn a_share_is_kept_again_where_a_crash_has_left_its_erased_file() {
+    let (home, dealt) = (Home::new(), deal(4, 3, &mut generator()));
+    let keep = || home.kept.keep_share(&dealt.secrets[0], &mut generator());
+    assert!(keystore::erase(&keep().unwrap()).unwrap());
+    keep().unwrap();
+    let kept = home.kept.share(&dealt.shares_public[0]).unwrap();
+    assert!(kept.is_some());
+}

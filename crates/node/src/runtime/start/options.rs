@@ -34,3 +34,11 @@ pub(super) fn pool_limits(config: &Config) -> PoolLimits {
         block_bytes_max: count(u64::from(config.limits.block_bytes)),
     }
 }
+
+impl StartOptions {
+    /// Whether a validator that has no seat, or no share of it, waits for one.
+    #[must_use]
+    pub const fn waits(self) -> bool {
+        self.stand_by || self.lost_disk
+    }
+}

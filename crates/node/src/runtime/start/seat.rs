@@ -45,24 +45,33 @@ impl Seat {
         // Where the members of a later committee are, of which the configuration may know none.
         complete_peers(config, &committee);
         let kept = seats::kept(config, secrets);
-        if let (Some(kept), Some(_), None) = (&kept, &term, committee.index_of(&own)) {
-            let runner = Runner {
-                committee: &committee,
-                identity: &own,
-            };
-            forgetting::forget_old_shares(config, runner, kept, Needed::default())?;
+        let forget_if_left = |config: &Config, committee: &Committee| match &kept {
+            Some(kept) if committee.index_of(&own).is_none() => {
+                let identity = &own;
+                let runner = Runner {
+                    committee,
+                    identity,
+                };
+                forgetting::forget_old_shares(config, runner, kept, Needed::default())
+            }
+            _ => Ok(()),
+        };
+        if term.is_some() {
+            forget_if_left(config, &committee)?;
         }
-        let waits = how.stand_by || how.lost_disk;
+        let waits = how.waits();
         let mut may_sit = seats::may_sit(&committee, kept.as_ref(), secrets);
         let mut lack = None;
         let me = loop {
-            if waits && !may_sit {
+            // Those who have the dealings may answer later; or the members have gone on without it.
+            let again = matches!(lack, Some(Lack::Untold | Lack::Unheard));
+            if again || (waits && !may_sit) {
                 let known = (&committee, term.as_ref());
-                // Those who have the dealings may answer later; or the members have gone on without it.
-                let again = lack == Some(Lack::Unheard);
-                let found = term::stand_by(config, genesis, known, secrets, how.lost_disk, again);
+                let found = term::stand_by(config, genesis, known, secrets, how, again);
                 let found = found.await?;
                 (committee, term) = (found.committee.clone(), Some(found));
+                complete_peers(config, &committee);
+                forget_if_left(config, &committee)?;
             }
             let Some(me) = committee.index_of(&own) else {
                 let term = term.ok_or(KeyError::NotMember)?;
@@ -77,10 +86,9 @@ impl Seat {
                 let epoch = committee.epoch();
                 return Err(NodeError::Left { epoch });
             };
-            complete_peers(config, &committee);
             let is_refounded = term.as_ref().is_some_and(Term::is_refounded);
             lack = seats::take(config, &committee, is_refounded, me, secrets).await?;
-            if !(lack.is_some() && waits) {
+            if lack.is_none_or(|lack| lack != Lack::Unheard && !waits) {
                 break me;
             }
             may_sit = false;

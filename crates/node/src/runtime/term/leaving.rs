@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use futures_util::{FutureExt, StreamExt};
 use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_ledger::StateChunk;
@@ -20,6 +20,7 @@ use quorate_types::{
 };
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
@@ -30,6 +31,7 @@ use super::super::seats::{kept, may_sit};
 use super::super::standing_by::{StandingBy, warn_of_taken};
 use super::super::sync::{Client, client};
 use super::{verified, write};
+use crate::StartOptions;
 use crate::api::{Drain, SyncApi, SyncSource, ViewError};
 use crate::net::{PeerTls, peer_channel, serve_members};
 use crate::tasks;
@@ -42,13 +44,13 @@ const PAUSE: Duration = Duration::from_millis(500);
 const AGAIN_AFTER: Duration = Duration::from_secs(20);
 
 /// Waits until a committee sits that has this validator, with a share that it may find, and writes it down. That is a later one than
-/// the one that is known; or that one `again`, after a while.
+/// the one that is known; or that one `again`, after a while. Whoever was not told to wait for a seat takes any later one.
 pub(crate) async fn stand_by(
     config: &Config,
     genesis: &Genesis,
     (committee, term): (&Committee, Option<&Term>),
     secrets: &Secrets,
-    lost_disk: bool,
+    how: StartOptions,
     again: bool,
 ) -> Result<Term, NodeError> {
     let word = Word::spread(config, genesis, term, secrets).await?;
@@ -58,7 +60,7 @@ pub(crate) async fn stand_by(
         "standing by for a committee that has this validator"
     );
     let kept = kept(config, secrets);
-    let mut newcomer = Newcomer::new(config, genesis, secrets, lost_disk || term.is_some())?;
+    let mut newcomer = Newcomer::new(config, genesis, secrets, how.lost_disk || term.is_some())?;
     let own = secrets.identity.public();
     let shown = StandingBy::begin(config, genesis.chain_id(), own).await;
     warn_of_taken(&config.listen, word.server.is_some());
@@ -69,7 +71,8 @@ pub(crate) async fn stand_by(
         if heard.epoch().0 > newest.fetch_max(heard.epoch().0, Ordering::Relaxed) {
             shown.note_seat(heard.index_of(&own).is_some());
         }
-        heard.epoch() > committee.epoch() && may_sit(heard, kept.as_ref(), secrets)
+        let serves = !how.waits() || may_sit(heard, kept.as_ref(), secrets);
+        heard.epoch() > committee.epoch() && serves
     };
     // Who comes by hand brings its share.
     if newcomer.is_none() && (secrets.share.is_none() || term.is_some()) {
@@ -80,6 +83,7 @@ pub(crate) async fn stand_by(
     }
     let rules = RulesNumber::NEWEST;
     let mut founder = Founder::new(config, genesis, secrets.duplicate(), rules)?;
+    let until = Instant::now() + AGAIN_AFTER;
     let waiting = async {
         loop {
             if let Some(term) = look(&mut peers, genesis, &sits).await {
@@ -90,22 +94,16 @@ pub(crate) async fn stand_by(
             {
                 break term;
             }
-            tokio::time::sleep(PAUSE).await;
-        }
-    };
-    let known = async {
-        match term.filter(|_| again) {
-            Some(known) => {
-                tokio::time::sleep(AGAIN_AFTER)
-                    .map(|()| known.clone())
-                    .await
+            // The next newcomer begins with the first endpoint again, which may be gone for good.
+            let has_tried = newcomer.as_ref().is_none_or(Newcomer::has_tried);
+            if let Some(known) = term.filter(|_| again && has_tried && Instant::now() >= until) {
+                break known.clone();
             }
-            None => std::future::pending().await,
+            tokio::time::sleep(PAUSE).await;
         }
     };
     let found = tokio::select! {
         found = waiting => Ok(found),
-        known = known => Ok(known),
         () = shown.stop_requested() => Err(NodeError::StopRequested),
         () = look_now_and_then(&mut founder, &shown) => unreachable!("it goes on for ever"),
     };
