@@ -284,14 +284,14 @@ async fn all_gone(pids: Vec<Pid>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_devnet_prints_for_other_terminals_pays() {
+async fn what_a_devnet_prints_for_other_terminals_pays_and_verifies() {
     let mut devnet = Endless::start();
     let pids = devnet.pids().await;
     let mut story = BufReader::new(devnet.process.stderr.take().unwrap()).lines();
     let beginning = story.by_ref().map(Result::unwrap).take(60);
     let from_there = beginning.skip_while(|line| line != "for other terminals:");
-    let said: Vec<String> = from_there.skip(1).take(2).collect();
-    let [exports, payment] = <[String; 2]>::try_from(said).unwrap();
+    let said: Vec<String> = from_there.skip(1).take(3).collect();
+    let [exports, payment, certificate] = <[String; 3]>::try_from(said).unwrap();
     let typed = |line: &str| {
         let script = format!("quorate() {{ \"$0\" --json \"$@\"; }}\n{exports}\n{line}");
         let mut shell = Command::new("sh");
@@ -305,6 +305,7 @@ async fn what_a_devnet_prints_for_other_terminals_pays() {
         (&paid["status"], &paid["verified"]),
         (&"certified".into(), &true.into())
     );
+    assert_eq!(json(&typed(&certificate))["verified"], true);
     drop(devnet);
     all_gone(pids).await;
 }

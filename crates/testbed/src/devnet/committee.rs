@@ -15,7 +15,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
-use super::hints::{exports, payment};
+use super::hints::{certificate, exports, payment};
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::accounts::require_executed;
@@ -71,9 +71,10 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     };
     let mut committee = Committee::start(&network).await?;
     tell!(
-        "for other terminals:\n  {}\n  {}",
+        "for other terminals:\n  {}\n  {}\n  {}",
         exports(&network),
-        payment(&network)
+        payment(&network),
+        certificate(&network)
     );
     let ran = attend(&args, &network, &mut committee, turns).await;
     committee.stop().await;

@@ -25,3 +25,10 @@ pub(super) fn payment(network: &Network) -> String {
         network.account(1)
     )
 }
+
+/// Fetches the newest certificate, and checks it again without a network.
+pub(super) fn certificate(network: &Network) -> String {
+    let file = network.directory.join("certificate.json");
+    let file = quoted(file);
+    format!("quorate certificate show --json > {file} && quorate certificate verify {file}")
+}
