@@ -165,8 +165,11 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
     // The same once more, from elsewhere on this machine.
     let elsewhere = |config: &mut Config| {
         let listen = &mut config.listen;
-        (listen.public, listen.peer, listen.metrics) = (closed(), closed(), closed());
-        listen.admin = closed().into();
+        // Held together, or the system may hand one port out twice.
+        let held = [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let [public, peer, metrics, admin] = held.map(|it| it.local_addr().unwrap());
+        (listen.public, listen.peer, listen.metrics) = (public, peer, metrics);
+        listen.admin = admin.into();
     };
     doctor(&committee, elsewhere).names("fail", "another process runs on");
     let second = doctor(&committee, |config| {
