@@ -72,7 +72,10 @@ pub(crate) fn require_exact(holdings: &Holdings) -> Result<(), Failure> {
         supply,
         ..
     } = holdings;
-    let should = supply.saturating_sub(*fees);
+    let Some(should) = supply.checked_sub(*fees) else {
+        let error = anyhow!("proved, and not the supply: the fees alone are more than there is");
+        return Err(Failure::new(Kind::Unbalanced, error));
+    };
     let (difference, what) = if *accounts > should {
         (accounts - should, "more")
     } else {
