@@ -8,7 +8,7 @@
 //! That makes a promise possible that outlives a price. If margin holds over a window that is wider by the nodes of a band
 //! ([`Grid::nodes_for_band`]), then at every price inside the band the window around that price's centre is a part of the
 //! wider window, its nodes stand at the very same prices, and a least over fewer values is not less. Nothing is
-//! interpolated, so nothing between nodes needs an argument.
+//! interpolated. What an option can be worth less between nodes is left to an add-on ([`Grid::sag`]).
 //!
 //! It also takes that values at a node do not change meanwhile. Therefore time to expiry is counted in whole slices
 //! ([`SLICE_MS`](crate::SLICE_MS)), and the price itself enters a risk array through its centre alone: within a slice, and
@@ -19,8 +19,9 @@ use core::ops::Range;
 
 use thiserror::Error;
 
+use crate::contract::{Contract, Terms};
 use crate::fixed::Fixed;
-use crate::rounding::{RangeError, check_price};
+use crate::rounding::{RangeError, SCALE, check_price};
 
 /// Nodes that a risk array covers: the centre and [`REACH`] on each side.
 pub const NODES: usize = 13;
@@ -97,6 +98,22 @@ impl Grid {
     #[must_use]
     pub const fn step(self) -> u32 {
         self.step
+    }
+
+    /// How far a lot's value between two nodes can lie below the line through theirs, in quote atoms, where no scenario sees it.
+    ///
+    /// A convex value sags by at most a quarter of the distance times the rise of its slope, and an option's slope rises by one in
+    /// all, around its strike: `strike (e^step - 1) / 4`, with `e^step - 1 <= step + step^2`. That is below 2^52.
+    #[must_use]
+    pub fn sag(self, contract: Contract) -> u64 {
+        let (Terms::Call { strike, .. } | Terms::Put { strike, .. }) = contract.terms() else {
+            return 0;
+        };
+        let notional = u128::from(contract.multiplier()) * u128::from(strike.unsigned_abs());
+        let step = u128::from(self.step);
+        let exact = notional * step * (10_000 + step);
+        let sag = exact.div_ceil(4 * 10_000 * 10_000 * SCALE.unsigned_abs());
+        u64::try_from(sag).unwrap_or(u64::MAX)
     }
 
     /// The price at a node: `e^(node step)` of the quote asset, to the nearest 1e-8.

@@ -46,6 +46,17 @@ impl AddOn {
         large_from: 0,
     };
 
+    /// These, with at least so much for a lot that is held long. A short one costs what it did, or as much.
+    #[must_use]
+    pub const fn at_least(self, per_lot: u64) -> Self {
+        let more = per_lot.saturating_sub(self.per_lot);
+        Self {
+            short_per_lot: self.short_per_lot.saturating_sub(more),
+            per_lot: self.per_lot + more,
+            ..self
+        }
+    }
+
     /// A(q) in quote atoms. In range for any quantity, since a table's rates are below [`ADD_ON_LIMIT`]:
     /// 3 * 2^60 * 2^63 < 2^125.
     #[inline]

@@ -19,6 +19,7 @@ mod genesis;
 mod governance;
 mod index;
 mod journal;
+mod judge;
 mod lines;
 mod liquidation;
 mod margin;
@@ -369,7 +370,7 @@ impl Market {
         self.add_up();
         // A deliberate defect is for the caller to find.
         debug_assert_eq!(
-            self.mutation.map_or_else(|| self.check(), |_| Ok(())),
+            self.mutation.map_or_else(|| self.check_block(), |_| Ok(())),
             Ok(())
         );
     }

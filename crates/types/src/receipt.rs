@@ -299,7 +299,7 @@ reject_codes! {
     PortionTooLarge = 7003, "a smaller part would do";
     /// The liquidator would be below initial margin.
     LiquidatorMargin = 7004, "the liquidator would be below initial margin";
-    /// The auction does not grant this discount yet.
+    /// The auction does not grant this discount yet; or, from rules 2 on, any slice of an insolvent account's positions.
     AuctionPrice = 7005, "the auction does not grant this discount yet";
     /// The account is worth something.
     NotInsolvent = 7006, "the account is not insolvent";

@@ -80,6 +80,9 @@ pub(super) struct Instrument {
     /// Least margin of a lot held short, in quote.
     #[serde(default = "zero")]
     pub(super) short_minimum: String,
+    /// Margin of a lot held either way, in quote.
+    #[serde(default = "zero")]
+    pub(super) per_lot: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

@@ -131,8 +131,10 @@ impl Instrument {
         let multiplier =
             u32::try_from(lot).map_err(|_| anyhow!("lot {} is too large", file.lot))?;
         let contract = Contract::new(terms(file)?, multiplier)?;
-        let minimum = decimal::parse(&file.short_minimum, QUOTE_PLACES);
-        let minimum = minimum.context("short_minimum")?;
+        let rate = |name: &'static str, quote: &str| {
+            let atoms = decimal::parse(quote, QUOTE_PLACES).context(name)?;
+            u64::try_from(atoms).map_err(|_| anyhow!("{name} {quote} is out of range"))
+        };
         let Feed { market, grid, .. } = &feeds[feed];
         Ok(Self {
             name: file.name.clone(),
@@ -141,10 +143,9 @@ impl Instrument {
             contract,
             array: risk_array(*grid, market, contract)?,
             add_on: AddOn {
-                short_per_lot: u64::try_from(minimum)
-                    .map_err(|_| anyhow!("short_minimum {} is out of range", file.short_minimum))?,
-                // Covers the rounding of cells.
-                per_lot: 1,
+                short_per_lot: rate("short_minimum", &file.short_minimum)?,
+                // An atom covers the rounding of cells.
+                per_lot: rate("per_lot", &file.per_lot)?.max(1),
                 ..AddOn::NONE
             },
         })

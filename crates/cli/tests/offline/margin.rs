@@ -186,3 +186,19 @@ fn the_documented_plan_is_what_is_printed() {
     ];
     desk.run(&wrong).fails(2, &["share"]);
 }
+
+#[test]
+fn a_charge_for_each_lot_counts_among_the_add_ons() {
+    let desk = Desk::new();
+    let charged = docs("examples/margin/breach.toml");
+    let charged = charged.replace(
+        "kind = \"perpetual\"",
+        "kind = \"perpetual\"\nper_lot = \"2.5\"",
+    );
+    desk.write("charged.toml", &charged, 0o644);
+    let out = desk.run(&["margin", "explain", "charged.toml"]).out;
+    assert!(
+        out.contains("add-ons                              25.00\n"),
+        "{out}"
+    );
+}

@@ -1,7 +1,7 @@
 //! The end of an insolvent account: insurance pays first, then those on the other side of its positions.
 
 use quorate_margin::mul_div_floor;
-use quorate_types::{AccountId, InstrumentId, RejectCode};
+use quorate_types::{AccountId, InstrumentId, RejectCode, RulesNumber};
 
 use super::Market;
 use super::journal::signed;
@@ -15,15 +15,27 @@ use crate::operation::NamedRound;
 /// Parts of one, for ranks.
 const RANK_SCALE: i128 = 1_000_000;
 
+/// A position's instrument and lots, and what it counts for when a loss is spread.
+type Weighed = (InstrumentId, i64, i128);
+
+fn total(weights: &[Weighed]) -> Result<i128, RejectCode> {
+    let mut weights = weights.iter();
+    let sum = weights.try_fold(0_i128, |sum, (_, _, weight)| sum.checked_add(*weight));
+    sum.ok_or(RejectCode::Overflow)
+}
+
 impl Market {
     /// Closes an account that is worth less than nothing after an auction that nobody ended.
     ///
-    /// 1. Insurance takes its collateral but the quote asset, and pays what is missing to nothing, as far as it has.
+    /// 1. Insurance pays what is missing to nothing, as far as it has.
     /// 2. Its positions are closed at the mark against those on the other side, who have most at stake for what they own
     ///    first; what insurance could not pay is spread over them in proportion to what is closed, which makes it the
     ///    account's bankruptcy price that they are closed at. Nobody pays more than it has above maintenance margin, and
     ///    nobody without a position on the other side pays at all.
     /// 3. What is left is the account's debt, for insurance to pay when it can.
+    ///
+    /// From rules 2 on insurance pays for the part of the positions that was closed. An account that keeps some stays insolvent, and is
+    /// absorbed further; made whole, it would keep what they gain and be paid again what they lose.
     pub(super) fn absorb(
         &mut self,
         id: AccountId,
@@ -31,6 +43,14 @@ impl Market {
     ) -> Result<(), RejectCode> {
         let account = self.require_open(id)?;
         self.require_unsettled(account)?;
+        // Whether it is insolvent at all shows with the settlement price.
+        if account
+            .positions
+            .keys()
+            .any(|id| self.awaits_settlement(*id))
+        {
+            return Err(RejectCode::NotSettled);
+        }
         self.require_rounds(account, rounds)?;
         let account = account.clone();
         let since = self.auction_since(&account);
@@ -46,13 +66,25 @@ impl Market {
             return Err(RejectCode::NotCallable);
         }
         self.account_mut(id)?.status = Status::Liquidating { since };
-        self.seize(id)?;
+        let is_gradual = self.rules >= RulesNumber(2);
+        if !is_gradual {
+            self.seize(id)?;
+        }
         let missing = self.missing(id)?;
-        let insurance = self.insurance().min(missing);
-        let quote = self.asset_mut(self.facts.quote)?;
-        quote.insurance -= insurance.unsigned_abs();
-        self.pay(id, insurance, Payer::Protocol)?;
-        let shared = self.reduce_others(id, missing - insurance)?;
+        let mut insurance = self.insurance().min(missing);
+        let weights = self.weights(id)?;
+        if !is_gradual {
+            self.insure(id, insurance)?;
+        }
+        let shared = self.reduce_others(id, &weights, missing - insurance)?;
+        if is_gradual {
+            let (all, open) = (total(&weights)?, total(&self.weights(id)?)?);
+            if open > 0 {
+                let for_closed = mul_div_floor(insurance, all - open, all);
+                insurance = for_closed.ok_or(RejectCode::Overflow)?;
+            }
+            self.insure(id, insurance)?;
+        }
         if self.broken(Mutation::LossToBystander) {
             self.charge_bystander(id)?;
         }
@@ -67,7 +99,12 @@ impl Market {
         Ok(())
     }
 
-    /// Insurance takes all collateral but the quote asset.
+    fn insure(&mut self, id: AccountId, amount: i128) -> Result<(), RejectCode> {
+        self.asset_mut(self.facts.quote)?.insurance -= amount.unsigned_abs();
+        self.pay(id, amount, Payer::Protocol)
+    }
+
+    /// Insurance takes all collateral but the quote asset, and can never sell it. Later rules leave it to liquidators.
     fn seize(&mut self, id: AccountId) -> Result<(), RejectCode> {
         let quote = self.facts.quote;
         let account = self.account_mut(id)?;
@@ -92,27 +129,45 @@ impl Market {
         Ok(self.equity(account)?.min(0).saturating_neg())
     }
 
-    /// Closes the account's positions against the other side, which bears `loss` as far as it can. Gives what it bore.
-    fn reduce_others(&mut self, id: AccountId, loss: i128) -> Result<i128, RejectCode> {
-        let account = self.account(&id).ok_or(RejectCode::NoAccount)?.clone();
+    fn weights(&self, id: AccountId) -> Result<Vec<Weighed>, RejectCode> {
+        let account = self.account(&id).ok_or(RejectCode::NoAccount)?;
         let mut weights = Vec::with_capacity(account.positions.len());
         for (instrument, position) in &account.positions {
             // An atom more, so that what is worth nothing has a weight.
             let value = self.marked(*instrument, position.lots)?;
             weights.push((*instrument, position.lots, value.abs().saturating_add(1)));
         }
-        let mut weight_left = weights
-            .iter()
-            .try_fold(0_i128, |sum, (_, _, weight)| sum.checked_add(*weight))
-            .ok_or(RejectCode::Overflow)?;
-        let mut left = loss;
-        for (instrument, lots, weight) in weights {
+        Ok(weights)
+    }
+
+    /// Closes the account's positions against the other side, which bears `loss` as far as it can. Gives what it bore.
+    fn reduce_others(
+        &mut self,
+        id: AccountId,
+        weights: &[Weighed],
+        loss: i128,
+    ) -> Result<i128, RejectCode> {
+        let mut weight_left = total(weights)?;
+        let (mut left, mut shared) = (loss, 0);
+        for &(instrument, lots, weight) in weights {
             let share = mul_div_floor(left, weight, weight_left).ok_or(RejectCode::Overflow)?;
             weight_left -= weight;
             // The last weight is all that is left, so that its share is too.
-            left -= self.reduce_in(id, instrument, lots, share)?;
+            let borne = self.reduce_in(id, instrument, lots, share)?;
+            left -= self.assigned(share, borne);
+            shared += borne;
         }
-        Ok(loss - left)
+        Ok(shared)
+    }
+
+    /// How much of a loss is no longer for those who come next. Under rules 1 they get what somebody does not bear, so that one lot can
+    /// be left with all of it.
+    fn assigned(&self, share: i128, borne: i128) -> i128 {
+        if self.rules >= RulesNumber(2) {
+            share
+        } else {
+            borne
+        }
     }
 
     /// Closes one position against the other side, which bears `share` as far as it can. Gives what it bore.
@@ -124,8 +179,9 @@ impl Market {
         share: i128,
     ) -> Result<i128, RejectCode> {
         let (mut lots_left, mut share_left) = (lots.unsigned_abs(), share);
+        let (mut reduced, mut shared) = (0, 0);
         for other in self.other_side(id, instrument, lots)? {
-            if lots_left == 0 {
+            if lots_left == 0 || reduced == REDUCED_MAX {
                 break;
             }
             let held = self
@@ -151,13 +207,14 @@ impl Market {
                 lots: closed,
                 cash: -cash,
             };
-            self.shift_without_change(id, &[given], borne, Payer::Protocol)?;
-            self.shift_without_change(other, &[taken], -borne, Payer::Protocol)?;
-            self.forget(other);
+            self.shift(id, &[given], borne, Payer::Protocol)?;
+            self.shift(other, &[taken], -borne, Payer::Protocol)?;
+            reduced += 1;
             lots_left -= size;
-            share_left -= borne;
+            share_left -= self.assigned(wanted, borne);
+            shared += borne;
         }
-        Ok(share - share_left)
+        Ok(shared)
     }
 
     /// Who holds the opposite of `lots`, those first whose position is largest for what they are worth; then by id.
@@ -184,7 +241,10 @@ impl Market {
             ranked.push((std::cmp::Reverse(rank), *other));
         }
         ranked.sort_unstable();
-        ranked.truncate(REDUCED_MAX);
+        // Later rules count those who are reduced: as many who cannot pay would shield all others.
+        if self.rules < RulesNumber(2) {
+            ranked.truncate(REDUCED_MAX);
+        }
         Ok(ranked.into_iter().map(|(_, other)| other).collect())
     }
 
@@ -196,14 +256,21 @@ impl Market {
         instrument: InstrumentId,
         lots: i64,
     ) -> Result<Option<i128>, RejectCode> {
-        let account = self.account(&other).ok_or(RejectCode::NoAccount)?.clone();
-        let above = self.maintenance(&account)?.max(0);
-        let paid = self.paid_when_closed(&account, instrument, lots)?;
+        let account = self.account(&other).ok_or(RejectCode::NoAccount)?;
+        let paid = self.paid_when_closed(account, instrument, lots)?;
         let have = signed(account.collateral_of(self.facts.quote)) - signed(account.debt);
         let rest = have
             .saturating_add(paid)
             .saturating_sub(self.reserved(other));
-        Ok((rest >= 0).then_some(rest.min(above)))
+        // From rules 2 on any number are passed over, which must be cheap; and so is one that is beyond the range of margin.
+        let passes_over = self.rules >= RulesNumber(2);
+        if rest < 0 && passes_over {
+            return Ok(None);
+        }
+        match self.maintenance(&account.clone()) {
+            Err(RejectCode::Overflow) if passes_over => Ok(None),
+            above => Ok((rest >= 0).then_some(rest.min(above?.max(0)))),
+        }
     }
 
     /// What goes to collateral, or comes from it if negative, when an account gets `lots` at the mark.

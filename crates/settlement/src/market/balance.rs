@@ -102,11 +102,19 @@ impl Market {
         if facts.collateral.is_none() && !is_quote {
             return Err(RejectCode::NoAsset);
         }
+        let feed = facts.collateral.map(|collateral| collateral.feed);
         if !is_quote {
             // Its worth must be known, or the account would have no margin at all.
             self.collateral_mark(asset)?;
         }
-        let have = self.require_open(id)?.collateral_of(asset);
+        let account = self.require_open(id)?;
+        let have = account.collateral_of(asset);
+        let is_guarded = self.rules >= RulesNumber(2);
+        // An atom of what has no fresh price would freeze the account, and keep it from being called.
+        if let Some(feed) = feed.filter(|feed| is_guarded && !self.feeds_of(account).contains(feed))
+        {
+            self.require_feed(feed)?;
+        }
         // Made now if it can be, so that what is out of range is refused whatever was at hand. It cannot without prices, and
         // then collateral is welcome all the same.
         let _ = self.escrow(id);
@@ -117,7 +125,12 @@ impl Market {
         } else {
             self.account_mut(id)?.set_collateral(asset, posted);
         }
-        self.carry_collateral(id, asset, have, posted)
+        self.carry_collateral(id, asset, have, posted)?;
+        if is_guarded && self.current_escrow(id).is_none() {
+            // No escrow has looked at the ranges.
+            self.portfolio_of(self.require_open(id)?)?;
+        }
+        Ok(())
     }
 
     /// From collateral to free, if R stays at 0 or above.
@@ -131,7 +144,11 @@ impl Market {
             return Err(RejectCode::NoAsset);
         }
         let have = self.require_thawed(id)?.collateral_of(asset);
-        self.require_fresh(&[id])?;
+        // What is released whole needs no price: anybody may have posted it.
+        let leaves = self.rules >= RulesNumber(2) && asset != self.facts.quote && amount == have;
+        if !leaves {
+            self.require_fresh(&[id])?;
+        }
         let rest = have.checked_sub(amount);
         let rest = rest.ok_or(RejectCode::InsufficientCollateral)?;
         let reserved = self.reserved(id).unsigned_abs();
@@ -140,6 +157,9 @@ impl Market {
         }
         let before = self.before(id)?;
         self.account_mut(id)?.set_collateral(asset, rest);
+        if leaves {
+            self.require_fresh(&[id])?;
+        }
         self.credit_free(id, asset, amount)?;
         self.carry_collateral(id, asset, have, rest)?;
         if self.broken(Mutation::ReleaseInDoubt) {

@@ -88,14 +88,17 @@ impl Market {
             }
         }
         // Parts of atoms: what payoffs paid and what rounding left over make whole ones together.
-        let mut parts = facts.dust;
-        for instrument in self.instruments.values().filter(|_| is_quote) {
-            add(&mut parts, instrument.pool)?;
+        let pools = self.instruments.values().filter(|_| is_quote);
+        let mut parts = 0;
+        // Whole atoms apart: in parts the sum of several pools may be out of range.
+        for exact in pools.map(|instrument| instrument.pool).chain([facts.dust]) {
+            add(&mut books.rest, exact.div_euclid(SCALE))?;
+            add(&mut parts, exact.rem_euclid(SCALE))?;
         }
         if facts.dust < 0 || parts.rem_euclid(SCALE) != 0 {
             return Err(Violation::Dust(asset));
         }
-        books.rest = parts.div_euclid(SCALE);
+        add(&mut books.rest, parts / SCALE)?;
         let stayed = signed(facts.deposited).checked_sub(signed(facts.withdrawn));
         let came = stayed.and_then(|stayed| stayed.checked_add(facts.abroad));
         books.came = came.ok_or(Violation::Range)?;

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_margin::ScenarioTable;
-use quorate_types::{AccountId, AssetId, InstrumentId};
+use quorate_types::{AccountId, AssetId, InstrumentId, RejectCode};
 
 use super::accounts::Slot;
 use super::{Market, is_over};
 use crate::check::Violation;
-use crate::entity::{Life, Status};
+use crate::entity::{Account, Life, Status};
 
 impl Market {
     /// Checks what always holds (SE7) from scratch, in time proportional to the state.
@@ -17,6 +17,26 @@ impl Market {
     /// # Errors
     /// The first that does not hold.
     pub fn check(&self) -> Result<(), Violation> {
+        self.check_state()?;
+        let initial = self.build_tables().map_err(|_| Violation::Range)?.initial;
+        let mut accounts = self.accounts.iter();
+        accounts.try_for_each(|(id, slot)| self.check_margin(*id, slot, &initial))
+    }
+
+    /// [`Market::check`], but for an account that is beyond the range of margin.
+    pub(super) fn check_block(&self) -> Result<(), Violation> {
+        match self.check() {
+            Err(Violation::NoMargin {
+                code: RejectCode::Overflow,
+                ..
+            }) => Ok(()),
+            checked => checked,
+        }
+    }
+
+    /// What a state must show to be taken up. Payoffs, and under rules 1 posts, can carry an account beyond the range of margin: that
+    /// freezes the account, and must not keep validators from starting.
+    pub(super) fn check_state(&self) -> Result<(), Violation> {
         for asset in self.assets.keys() {
             self.check_conservation(*asset)?;
         }
@@ -24,9 +44,9 @@ impl Market {
         for id in self.instruments.keys() {
             self.check_instrument(*id, &lots)?;
         }
-        let initial = self.build_tables().map_err(|_| Violation::Range)?.initial;
+        self.build_tables().map_err(|_| Violation::Range)?;
         for (id, slot) in self.accounts.iter() {
-            self.check_account(*id, slot, &initial)?;
+            self.check_account(*id, &slot.account)?;
         }
         self.check_named()?;
         self.check_indices()
@@ -99,13 +119,7 @@ impl Market {
         Ok(())
     }
 
-    fn check_account(
-        &self,
-        id: AccountId,
-        slot: &Slot,
-        initial: &Arc<ScenarioTable>,
-    ) -> Result<(), Violation> {
-        let account = &slot.account;
+    fn check_account(&self, id: AccountId, account: &Account) -> Result<(), Violation> {
         let is_liquidated = matches!(account.status, Status::Liquidating { .. });
         let has_quote = account.collateral_of(self.facts.quote) > 0;
         if account.debt > 0 && (!is_liquidated || has_quote) {
@@ -116,6 +130,19 @@ impl Market {
                 return Err(Violation::Budget(id));
             }
         }
+        match self.portfolio_of(account) {
+            Ok(_) | Err(RejectCode::Overflow) => Ok(()),
+            Err(code) => Err(Violation::NoMargin { account: id, code }),
+        }
+    }
+
+    fn check_margin(
+        &self,
+        id: AccountId,
+        slot: &Slot,
+        initial: &Arc<ScenarioTable>,
+    ) -> Result<(), Violation> {
+        let account = &slot.account;
         let no_margin = |code| Violation::NoMargin { account: id, code };
         let portfolio = self.portfolio_of(account).map_err(no_margin)?;
         let Some(cache) = &slot.cache else {

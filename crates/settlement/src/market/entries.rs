@@ -129,7 +129,7 @@ impl Market {
         market.check_settings()?;
         market.check_names()?;
         market.derive()?;
-        market.check()?;
+        market.check_state()?;
         Ok(market)
     }
 

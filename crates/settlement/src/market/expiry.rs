@@ -1,9 +1,10 @@
 //! Settlement prices and payoffs.
 
-use quorate_margin::{SCALE, check_price, floor_atoms};
-use quorate_types::{AccountId, InstrumentId, RejectCode, Signature};
+use quorate_margin::{Change, SCALE, check_price, floor_atoms};
+use quorate_types::{AccountId, InstrumentId, RejectCode, RulesNumber, Signature};
 
 use super::Market;
+use super::margin::margin_code;
 use super::shift::{Part, Payer};
 use crate::applied::Event;
 use crate::authentic::Authenticator;
@@ -125,8 +126,11 @@ impl Market {
             },
             cash,
         };
-        self.shift(account, &[part], 0, Payer::Protocol)?;
-        self.forget(account);
+        let moved = self.shift(account, &[part], 0, Payer::Protocol)?;
+        if self.rules < RulesNumber(2) {
+            // There a payoff beyond margin's range refuses the page, and all holders behind it wait for ever.
+            Change::new(moved, &[(id, part.lots)]).map_err(margin_code)?;
+        }
         let instrument = self.instrument_mut(id)?;
         let pool = instrument.pool.checked_sub(exact);
         instrument.pool = pool.ok_or(RejectCode::Overflow)?;

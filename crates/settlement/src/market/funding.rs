@@ -1,7 +1,7 @@
 //! Funding of perpetuals, and the payment of what futures and perpetuals gained.
 
 use quorate_margin::{RATIO_SCALE, Terms};
-use quorate_types::{AccountId, InstrumentId, RejectCode};
+use quorate_types::{AccountId, InstrumentId, RejectCode, RulesNumber};
 
 use super::Market;
 use super::journal::signed;
@@ -119,7 +119,12 @@ impl Market {
                 continue;
             }
             let account = account.clone();
-            if self.maintenance(&account)? >= 0 {
+            let is_cured = match self.maintenance(&account) {
+                // A payoff has carried it there, and others wait for theirs.
+                Err(RejectCode::Overflow) if self.rules >= RulesNumber(2) => false,
+                surplus => surplus? >= 0,
+            };
+            if is_cured {
                 self.account_mut(id)?.status = Status::Active;
                 self.events
                     .push(crate::applied::Event::Cured { account: id });

@@ -83,13 +83,19 @@ impl Market {
         if listing.tick <= 0 || !is_sound(&listing.add_on) {
             return Err(RejectCode::Overflow);
         }
+        let mut add_on = listing.add_on;
+        if self.rules >= RulesNumber(2) {
+            let grid = Grid::new(feed.grid_step).map_err(|_| RejectCode::Overflow)?;
+            // And an atom for the rounding of cells.
+            add_on = add_on.at_least(grid.sag(listing.contract) + 1);
+        }
         let mut instrument = Instrument {
             feed: listing.feed,
             contract: listing.contract,
             tick: listing.tick,
             trading_from_ms: listing.trading_from_ms,
             open_interest_cap: listing.open_interest_cap,
-            add_on: listing.add_on,
+            add_on,
             life: Life::Listed,
             open_interest: 0,
             pool: 0,

@@ -9,7 +9,7 @@ use super::{Market, Timer};
 use crate::applied::{Applied, BalanceDelta, Bucket};
 use crate::entity::{
     Account, Asset, Budget, BudgetKey, Cancels, Clock, Decision, Doubt, EntryKey, Ethereum, Expiry,
-    Feed, Holds, Instrument, OrderFill, OrdersKey, ParameterState, Position,
+    Feed, Holds, Instrument, Life, OrderFill, OrdersKey, ParameterState, Position,
 };
 
 /// Copies of accounts whose memory is kept for the next ones.
@@ -256,6 +256,14 @@ impl Market {
                     Arc::make_mut(&mut self.feeds).insert(id, *feed);
                 }
                 Undo::Instrument(id, instrument) => {
+                    // Tables that were made since lack its row.
+                    if self
+                        .instruments
+                        .get(&id)
+                        .is_some_and(|it| it.life == Life::Purged)
+                    {
+                        self.prices_changed();
+                    }
                     let instruments = Arc::make_mut(&mut self.instruments);
                     restore(instruments, id, instrument.map(|boxed| *boxed));
                 }

@@ -1,7 +1,7 @@
 //! Liquidation: slices of a whole account change hands at the mark, less a discount that grows until somebody takes them.
 
 use quorate_margin::{Change, mul_div_floor, surplus};
-use quorate_types::{AccountId, AssetId, RejectCode, Round};
+use quorate_types::{AccountId, AssetId, InstrumentId, RejectCode, Round, RulesNumber};
 
 use super::Market;
 use super::journal::signed;
@@ -47,6 +47,11 @@ impl Market {
         let account = account.clone();
         let since = self.auction(id, &account)?;
         if discount_bp > self.discount(since) {
+            return Err(RejectCode::AuctionPrice);
+        }
+        // A slice at the mark would leave the whole deficit to those who are opposite the rest.
+        let shares_a_loss = self.rules >= RulesNumber(2) && !account.positions.is_empty();
+        if shares_a_loss && self.equity(&account)? < 0 {
             return Err(RejectCode::AuctionPrice);
         }
         if percent == 0 || percent > 100 {
@@ -122,6 +127,9 @@ impl Market {
         };
         let mut gross = 0_i128;
         for (id, position) in &account.positions {
+            if self.awaits_settlement(*id) {
+                continue;
+            }
             let size = i128::from(position.lots.unsigned_abs()) * i128::from(percent);
             let size = i64::try_from(-(-size).div_euclid(100)).map_err(|_| RejectCode::Overflow)?;
             let lots = size * position.lots.signum();
@@ -201,7 +209,7 @@ impl Market {
             self.move_collateral(id, liquidator, *asset, *given)?;
         }
         let value = slice.collateral_value;
-        self.shift_all(id, &slice.parts, value - slice.penalty, Payer::Protocol)?;
+        self.shift(id, &slice.parts, value - slice.penalty, Payer::Protocol)?;
         let taken: Vec<Part> = slice
             .parts
             .iter()
@@ -211,26 +219,14 @@ impl Market {
                 cash: -part.cash,
             })
             .collect();
-        self.shift_all(
-            liquidator,
-            &taken,
-            slice.penalty - insured - value,
-            Payer::Owner,
-        )?;
+        let had = self.require_open(liquidator)?.positions.len();
+        let cash = slice.penalty - insured - value;
+        self.shift(liquidator, &taken, cash, Payer::Owner)?;
+        if !taken.is_empty() {
+            // A slice has something of every position, however many they are.
+            self.require_room(liquidator, |_| had.max(taken.len()))?;
+        }
         self.noted.insurance += insured.unsigned_abs();
-        Ok(())
-    }
-
-    /// Many parts at once, without a change for an escrow: it is computed anew.
-    fn shift_all(
-        &mut self,
-        id: AccountId,
-        parts: &[Part],
-        cash: i128,
-        payer: Payer,
-    ) -> Result<(), RejectCode> {
-        self.shift_without_change(id, parts, cash, payer)?;
-        self.forget(id);
         Ok(())
     }
 
@@ -260,6 +256,12 @@ impl Market {
             return Err(RejectCode::AlreadySettled);
         }
         Ok(())
+    }
+
+    /// Whether positions stay where they are because their mark follows the feed, while their payoff is fixed already: from rules 2 on.
+    pub(super) fn awaits_settlement(&self, id: InstrumentId) -> bool {
+        let instrument = self.instruments.get(&id);
+        self.rules >= RulesNumber(2) && instrument.is_some_and(|it| it.life == Life::Expired)
     }
 
     /// The round since which an account is auctioned, if its call ran out.

@@ -1,9 +1,6 @@
-//! Margin of accounts, kept up to date operation by operation, and the judgement on what an owner does.
+//! Margin of accounts, kept up to date operation by operation.
 
-use quorate_margin::{
-    BudgetId, Change, Escrow, EscrowError, LaneId, MarginError, Portfolio, is_risk_reducing,
-    surplus,
-};
+use quorate_margin::{BudgetId, Change, Escrow, EscrowError, LaneId, MarginError};
 use quorate_types::{AccountId, FeedId, RejectCode};
 
 use super::Market;
@@ -16,13 +13,6 @@ use crate::mutation::Mutation;
 pub(crate) struct Cache {
     version: u64,
     pub(crate) escrow: Escrow,
-}
-
-/// An account's margin before an operation.
-pub(super) struct Before {
-    surplus: i128,
-    /// Only where the account was short: then what follows must reduce risk.
-    portfolio: Option<Portfolio>,
 }
 
 /// The code of an input that margin refuses.
@@ -130,14 +120,6 @@ impl Market {
         }
     }
 
-    /// The account's margin before an operation of its owner.
-    pub(super) fn before(&mut self, id: AccountId) -> Result<Before, RejectCode> {
-        let escrow = self.escrow(id)?;
-        let surplus = escrow.surplus();
-        let portfolio = (surplus < 0).then(|| escrow.portfolio());
-        Ok(Before { surplus, portfolio })
-    }
-
     /// Brings the account's escrow along with a change of its state. One that is not at hand, or of other tables, is
     /// computed anew when it is asked for.
     pub(super) fn carry(&mut self, id: AccountId, change: &Change) -> Result<(), RejectCode> {
@@ -165,54 +147,6 @@ impl Market {
     /// Whether margin at hand is of the present tables, or passes for it.
     pub(super) fn is_current(&self, cache: &Cache) -> bool {
         cache.version == self.prices.version || self.broken(Mutation::StaleCache)
-    }
-
-    /// That R is not negative.
-    pub(super) fn require_robust(&mut self, id: AccountId) -> Result<(), RejectCode> {
-        let escrow = self.escrow(id)?;
-        if escrow.surplus() >= 0 {
-            return Ok(());
-        }
-        let portfolio = escrow.portfolio();
-        let initial = self.tables()?.initial;
-        let alone = surplus(&initial, &portfolio).map_err(margin_code)?;
-        Err(if alone < 0 {
-            RejectCode::InitialMargin
-        } else {
-            RejectCode::RobustMargin
-        })
-    }
-
-    /// Whether an owner's operation may stand (SE12): R is not negative after it; or it was before,
-    /// and the operation reduces risk.
-    pub(super) fn judge(&mut self, id: AccountId, before: &Before) -> Result<(), RejectCode> {
-        if self.is_rehearsing || self.broken(Mutation::MarginUntested) {
-            return Ok(());
-        }
-        let escrow = self.escrow(id)?;
-        if escrow.surplus() >= 0 {
-            return Ok(());
-        }
-        let after = escrow.portfolio();
-        let tables = self.tables()?;
-        match &before.portfolio {
-            Some(earlier) if before.surplus < 0 => {
-                let (initial, maintenance) = (&tables.initial, &tables.maintenance);
-                match is_risk_reducing(initial, maintenance, earlier, &after) {
-                    Ok(true) => Ok(()),
-                    Ok(false) => Err(RejectCode::NotRiskReducing),
-                    Err(error) => Err(margin_code(error)),
-                }
-            }
-            _ => {
-                let alone = surplus(&tables.initial, &after).map_err(margin_code)?;
-                Err(if alone < 0 {
-                    RejectCode::InitialMargin
-                } else {
-                    RejectCode::RobustMargin
-                })
-            }
-        }
     }
 
     /// That an account's owner may do what takes value from behind the positions.

@@ -63,7 +63,7 @@ pub struct Rehearsed {
     /// The account.
     pub account: AccountId,
     /// Changes of which any may happen without the others: one, or one for each fill. `None` for a fill that would be refused as
-    /// things are, and for a change in very many positions. Those within a line of credit are left out: the line has reserved what they can cost.
+    /// things are, and for a change in very many positions. Those within a line of credit are left out: R counts the whole line.
     pub changes: Vec<Option<Change>>,
 }
 

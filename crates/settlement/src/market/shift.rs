@@ -1,11 +1,10 @@
 //! How lots and cash move: the one place where positions, entries, collateral and debt change together.
 
-use quorate_margin::{Change, check_quantity};
-use quorate_types::{AccountId, InstrumentId, RejectCode};
+use quorate_margin::check_quantity;
+use quorate_types::{AccountId, InstrumentId, RejectCode, RulesNumber};
 
 use super::Market;
 use super::journal::signed;
-use super::margin::margin_code;
 use crate::entity::{Account, Position, Status};
 
 /// What an account gets of one instrument, and the cash that goes with it.
@@ -65,25 +64,9 @@ pub(super) enum Payer {
 }
 
 impl Market {
-    /// Gives parts to an account and `cash` besides, and hands back the change in margin's terms. The escrow is not
-    /// touched.
+    /// Gives parts to an account and `cash` besides, and hands back the change of cash in margin's terms. The account's margin will be
+    /// computed anew.
     pub(super) fn shift(
-        &mut self,
-        id: AccountId,
-        parts: &[Part],
-        cash: i128,
-        payer: Payer,
-    ) -> Result<Change, RejectCode> {
-        let margin_cash = self.shift_without_change(id, parts, cash, payer)?;
-        let legs: Vec<_> = parts
-            .iter()
-            .map(|part| (part.instrument, part.lots))
-            .collect();
-        Change::new(margin_cash, &legs).map_err(margin_code)
-    }
-
-    /// The same for any number of parts. Gives the change of cash in margin's terms.
-    pub(super) fn shift_without_change(
         &mut self,
         id: AccountId,
         parts: &[Part],
@@ -96,23 +79,27 @@ impl Market {
             moved.add(self.shift_part(id, part, &manner)?)?;
         }
         self.pay(id, moved.paid, payer)?;
-        let grew = parts.iter().any(|part| part.lots != 0);
-        if payer == Payer::Owner && grew {
-            self.require_room(id)?;
-        }
+        self.forget(id);
         Ok(moved.in_margin)
     }
 
-    /// That an account has no more positions than it may.
-    pub(super) fn require_room(&self, id: AccountId) -> Result<(), RejectCode> {
-        let held = self
-            .account(&id)
-            .map_or(0, |account| account.positions.len());
-        let most = self.parameters.current.positions_max;
-        if u32::try_from(held).map_or(true, |held| held > most) {
-            return Err(RejectCode::TooManyPositions);
+    /// That an account has no more positions than it may. Governance can lower that: from rules 2 on it may keep the number that it
+    /// `had`, which is worked out from what it has now.
+    pub(super) fn require_room(
+        &self,
+        id: AccountId,
+        had: impl FnOnce(&Account) -> usize,
+    ) -> Result<(), RejectCode> {
+        let account = self.account(&id).ok_or(RejectCode::NoAccount)?;
+        let (held, most) = (
+            account.positions.len(),
+            self.parameters.current.positions_max,
+        );
+        let fits = u32::try_from(held).is_ok_and(|held| held <= most);
+        if fits || (self.rules >= RulesNumber(2) && held <= had(account)) {
+            return Ok(());
         }
-        Ok(())
+        Err(RejectCode::TooManyPositions)
     }
 
     /// How positions in an instrument are kept.

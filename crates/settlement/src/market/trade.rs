@@ -1,12 +1,15 @@
 //! Trades between two accounts, and positions handed over.
 
+use std::collections::BTreeMap;
+
 use quorate_margin::{Change, SCALE, Transfer, check_price, fee, value_numerator};
 use quorate_types::{AccountId, InstrumentId, RejectCode};
 
-use super::margin::{Before, escrow_code, margin_code};
+use super::judge::Before;
+use super::margin::{escrow_code, margin_code};
 use super::shift::{Moved, Part, Payer};
 use super::{Market, is_over};
-use crate::entity::{Instrument, Life};
+use crate::entity::{Account, Instrument, Life};
 use crate::limits::TRADE_LEGS_MAX;
 use crate::mutation::Mutation;
 use crate::operation::Leg;
@@ -110,7 +113,7 @@ impl Market {
         for ((id, moved), sign) in [first, second].into_iter().zip(moved).zip([1, -1]) {
             self.pay(id, moved.paid, Payer::Owner)?;
             if legs.iter().any(|leg| leg.lots != 0) {
-                self.require_room(id)?;
+                self.require_room(id, |account| positions_before(account, legs, sign))?;
             }
             self.carry_legs(id, moved.in_margin, legs, sign)?;
         }
@@ -196,4 +199,14 @@ impl Market {
         }
         Ok(instrument)
     }
+}
+
+/// How many positions an account had before legs, as the side with this sign sees them.
+fn positions_before(account: &Account, legs: &[Leg], sign: i64) -> usize {
+    let held = account.positions.iter();
+    let mut lots: BTreeMap<_, _> = held.map(|(id, it)| (*id, i128::from(it.lots))).collect();
+    for leg in legs {
+        *lots.entry(leg.instrument).or_default() -= i128::from(sign) * i128::from(leg.lots);
+    }
+    lots.values().filter(|lots| **lots != 0).count()
 }

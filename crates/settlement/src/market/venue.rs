@@ -126,7 +126,7 @@ impl Market {
         Ok(())
     }
 
-    /// Who granted the venue a line trades at its expense, and nothing else is asked; who did not trades on margin.
+    /// Who granted the venue a line trades at its expense; who did not trades on margin.
     fn exchange_within_lines(
         &mut self,
         venue: AccountId,
@@ -147,6 +147,7 @@ impl Market {
             };
             if self.budgets.contains_key(&key) {
                 self.draw(key, cash, (leg.instrument, lots))?;
+                self.judge_drawn(id, before)?;
             } else {
                 self.judge(id, before)?;
             }

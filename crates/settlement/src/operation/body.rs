@@ -149,7 +149,7 @@ pub enum Body {
         /// Rounds of all feeds that it is exposed to, ascending.
         rounds: Vec<NamedRound>,
     },
-    /// Closes an insolvent account at the cost of insurance, then of the other side. No signers.
+    /// Closes an insolvent account, as far as it can, at the cost of insurance, then of the other side. No signers.
     Absorb {
         /// The account.
         account: AccountId,

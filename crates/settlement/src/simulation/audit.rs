@@ -82,6 +82,8 @@ pub enum Breach {
 pub(super) struct Before {
     /// R and portfolios.
     margins: Vec<(AccountId, i128, Portfolio)>,
+    /// What the same accounts were worth, and M on the maintenance table.
+    covers: Vec<(AccountId, (i128, i128))>,
     /// U of who is called or liquidated.
     upper: Option<i128>,
     bystanders: Vec<(AccountId, u128)>,
@@ -110,6 +112,9 @@ impl Audit {
         for id in judged(signed) {
             let (robust, portfolio) = margin(market, id)?;
             before.margins.push((id, robust, portfolio));
+            before
+                .covers
+                .extend(cover(market, id).map(|cover| (id, cover)));
         }
         if let Body::MarginCall { account, .. } | Body::Liquidate { account, .. } =
             &signed.operation.body
@@ -302,6 +307,11 @@ fn margin(market: &mut Market, id: AccountId) -> Result<(i128, Portfolio), Breac
     }
 }
 
+fn cover(market: &mut Market, id: AccountId) -> Option<(i128, i128)> {
+    let standing = market.standing(id).ok()?;
+    Some((standing.equity, standing.maintenance))
+}
+
 /// What everybody without positions owns, but for one account.
 fn bystanders(market: &Market, but: AccountId) -> Vec<(AccountId, u128)> {
     let accounts = market.accounts();
@@ -367,8 +377,14 @@ fn traded(
 }
 
 /// Invariant 4: after an owner's operation R is not negative; or it was, and the operation reduced risk; or a line paid
-/// for it, and R is no lower.
+/// for it, and R is no lower. It takes no account below maintenance margin, nor below nothing or further.
 fn margins(market: &mut Market, before: &Before) -> Result<(), Breach> {
+    for (id, (equity, maintenance)) in &before.covers {
+        let holds = |now: (i128, i128)| now.0 >= 0.min(*equity) && (now.1 >= 0 || *maintenance < 0);
+        if !cover(market, *id).is_some_and(holds) {
+            return Err(Breach::Margin(*id));
+        }
+    }
     for (id, robust, portfolio) in &before.margins {
         let (now, after) = margin(market, *id)?;
         if now >= 0 || now >= *robust {

@@ -1,10 +1,13 @@
 //! Calls, auctions and losses, from the first shortage to the last atom.
 
-use quorate_settlement::simulation::{ETH_FEED, QUOTE};
-use quorate_settlement::{Body, Event, Status};
-use quorate_types::RejectCode;
+use quorate_settlement::simulation::{ETH, ETH_FEED, QUOTE};
+use quorate_settlement::{Body, Event, ParameterChange, Parameters, Status};
+use quorate_types::{Epoch, RejectCode, RulesNumber};
 
-use crate::support::{ALICE, BOB, Bench, CAROL, DOLLAR, IDLE, MALLORY, ONE, PERPETUAL, SPOT, id};
+use crate::support::{
+    ALICE, BOB, Bench, CALL, CAROL, DOLLAR, EXPIRY_MS, FUTURE, IDLE, MALLORY, ONE, PERPETUAL, SPOT,
+    START_MS, id,
+};
 
 /// Mallory's call has run out.
 fn called() -> Bench {
@@ -136,7 +139,6 @@ fn a_loss_is_paid_by_insurance_first_and_then_by_the_other_side_alone() {
     bench.done(&[], call);
     bench.pass(4 + 6, 0);
     let sum = total(&mut bench);
-    let worth = |bench: &mut Bench, number| bench.market.standing(id(number)).unwrap().equity;
     let before = [ALICE, BOB, CAROL, IDLE].map(|number| worth(&mut bench, number));
     let absorb = bench.absorb(MALLORY);
     let applied = bench.done(&[], absorb);
@@ -192,4 +194,202 @@ fn insurance_pays_before_anybody_else() {
     assert_eq!(bench.market.asset(QUOTE).unwrap().insurance, 0);
     let feed = bench.market.feed(ETH_FEED).unwrap();
     assert_eq!(feed.halt, None);
+}
+
+fn lots(bench: &Bench, number: u8) -> i64 {
+    bench
+        .market
+        .account(&id(number))
+        .unwrap()
+        .lots_of(PERPETUAL)
+}
+
+/// Mallory, who has 8,000 lots, is called, gives a slice that fills insurance, and ends below nothing.
+fn ruin(bench: &mut Bench) {
+    for price in [1_850, 1_700] {
+        bench.price(price * ONE);
+    }
+    let call = bench.call(MALLORY);
+    bench.done(&[], call);
+    bench.pass(104, 0);
+    let slice = bench.liquidate(MALLORY, 1, 500);
+    bench.done(&[CAROL], slice);
+    for price in [1_550, 1_480] {
+        bench.price(price * ONE);
+    }
+}
+
+#[test]
+fn insurance_pays_for_what_is_closed_and_the_rest_follows() {
+    for rules in [RulesNumber::FIRST, RulesNumber::NEWEST] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        for short in 10..90 {
+            bench.bring(short, QUOTE, 10_000_000_000).unwrap();
+            bench.trade(MALLORY, short, &[Bench::leg(PERPETUAL, 100, SPOT)]);
+        }
+        ruin(&mut bench);
+        let fund = |bench: &Bench| bench.market.asset(QUOTE).unwrap().insurance;
+        let whole = fund(&bench);
+        let absorb = bench.absorb(MALLORY);
+        bench.done(&[], absorb.clone());
+        assert_eq!(lots(&bench, MALLORY), 7_920 - 64 * 100);
+        let left = if rules == RulesNumber::FIRST {
+            0
+        } else {
+            whole * 1_520 / 7_920
+        };
+        assert!(whole > 1_000 && fund(&bench).abs_diff(left) <= 1);
+        bench.pass(1, 0);
+        bench.done(&[], absorb);
+        let mallory = bench.market.account(&id(MALLORY)).unwrap();
+        assert!(mallory.positions.is_empty() && mallory.debt == 0 && fund(&bench) == 0);
+    }
+}
+
+#[test]
+fn those_who_cannot_pay_for_closing_shield_nobody() {
+    for (rules, left) in [(RulesNumber::FIRST, 7_920), (RulesNumber::NEWEST, 0)] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+        ruin(&mut bench);
+        // They have much at stake for what they own, and no quote for the loss that follows.
+        for short in 10..74 {
+            bench.bring(short, ETH, 5_000_000).unwrap();
+            bench.bring(short, QUOTE, 100_000).unwrap();
+            bench.trade(BOB, short, &[Bench::leg(PERPETUAL, 10, 1_480 * ONE)]);
+        }
+        bench.price(1_485 * ONE);
+        let absorb = bench.absorb(MALLORY);
+        bench.done(&[], absorb);
+        assert_eq!(lots(&bench, MALLORY), left);
+    }
+}
+
+#[test]
+fn a_lower_limit_on_positions_strands_nobody() {
+    let full = Err(RejectCode::TooManyPositions);
+    for (rules, verdict) in [(RulesNumber::FIRST, full), (RulesNumber::NEWEST, Ok(()))] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        bench.trade(MALLORY, ALICE, &[Bench::leg(FUTURE, 2, SPOT)]);
+        bench.breach();
+        let call = bench.call(MALLORY);
+        bench.done(&[], call);
+        let parameters = Parameters {
+            version: bench.setting.parameters.version + 1,
+            positions_max: 1,
+            ..bench.setting.parameters
+        };
+        let change = bench.setting.change(ParameterChange {
+            chain: bench.setting.facts.chain,
+            shard: bench.setting.facts.shard,
+            epoch: Epoch(2),
+            parameters,
+        });
+        bench.done(&[], change);
+        bench.context.epoch = Epoch(2);
+        bench.pass(4, 0);
+        let mut trade = |instrument, price| {
+            let body = Body::Trade(vec![Bench::leg(instrument, 1, price)]);
+            bench.apply(&[ALICE, BOB], body).map(drop)
+        };
+        assert_eq!(trade(CALL, ONE), full);
+        assert_eq!(trade(PERPETUAL, 1_700 * ONE), verdict);
+        let slice = bench.liquidate(MALLORY, 1, 0);
+        assert_eq!(bench.apply(&[CAROL], slice).map(drop), verdict);
+    }
+}
+
+/// The price falls until Mallory, who has 8,000 lots, is worth less than nothing, and her auction is over.
+fn crash(bench: &mut Bench) {
+    for price in [1_850, 1_700, 1_550, 1_450] {
+        bench.price(price * ONE);
+    }
+    let call = bench.call(MALLORY);
+    bench.done(&[], call);
+    bench.pass(4 + 6, 0);
+}
+
+fn worth(bench: &mut Bench, number: u8) -> i128 {
+    bench.market.standing(id(number)).unwrap().equity
+}
+
+#[test]
+fn nobody_escapes_its_part_of_a_loss_by_taking_a_slice() {
+    let dear = Err(RejectCode::AuctionPrice);
+    for (rules, verdict) in [(RulesNumber::FIRST, Ok(())), (RulesNumber::NEWEST, dear)] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+        crash(&mut bench);
+        let slice = bench.liquidate(MALLORY, 99, 0);
+        assert_eq!(bench.apply(&[ALICE], slice).map(drop), verdict);
+    }
+}
+
+#[test]
+fn one_lot_does_not_bear_what_others_cannot() {
+    for instrument in [PERPETUAL, FUTURE] {
+        for (rules, dollars) in [(RulesNumber::FIRST, 4_037), (RulesNumber::NEWEST, 0)] {
+            let mut bench = Bench::new();
+            bench.market.set_rules(rules);
+            bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+            bench.trade(MALLORY, BOB, &[Bench::leg(instrument, 1, SPOT)]);
+            crash(&mut bench);
+            // Alice has taken her gain away.
+            bench.bring(ALICE, ETH, 10_000_000_000).unwrap();
+            bench.done(&[], Body::Mark { account: id(ALICE) });
+            let (asset, amount) = (QUOTE, bench.collateral(ALICE));
+            bench.done(&[ALICE], Body::Release { asset, amount });
+            let (before, absorb) = (worth(&mut bench, BOB), bench.absorb(MALLORY));
+            bench.done(&[], absorb);
+            assert_eq!((before - worth(&mut bench, BOB)) / DOLLAR, dollars);
+        }
+    }
+}
+
+#[test]
+fn collateral_of_an_absorbed_account_is_sold_and_not_paid_for_by_the_other_side() {
+    let mut bench = Bench::new();
+    bench.bring(MALLORY, ETH, 100_000_000).unwrap();
+    bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+    crash(&mut bench);
+    let (before, absorb) = (worth(&mut bench, ALICE), bench.absorb(MALLORY));
+    bench.done(&[], absorb);
+    assert_eq!(before - worth(&mut bench, ALICE), (4_032 - 1_450) * DOLLAR);
+    let slice = bench.liquidate(MALLORY, 100, 0);
+    bench.done(&[CAROL], slice);
+    let mallory = bench.market.account(&id(MALLORY)).unwrap();
+    assert_eq!((mallory.debt, mallory.status), (0, Status::Active));
+}
+
+#[test]
+fn what_has_expired_does_not_change_hands_at_the_live_price() {
+    let early = Err(RejectCode::NotSettled);
+    for (rules, kept, absorbed) in [
+        (RulesNumber::FIRST, 3_600, Ok(())),
+        (RulesNumber::NEWEST, 4_000, early),
+    ] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        let legs = [PERPETUAL, FUTURE].map(|instrument| Bench::leg(instrument, 4_000, SPOT));
+        bench.trade(MALLORY, ALICE, &legs);
+        bench.pass(1, EXPIRY_MS - START_MS);
+        for price in [1_850, 1_700, 1_600] {
+            bench.price(price * ONE);
+        }
+        let call = bench.call(MALLORY);
+        bench.done(&[], call);
+        bench.pass(4, 0);
+        let slice = bench.liquidate(MALLORY, 10, 0);
+        bench.done(&[CAROL], slice);
+        let dated = bench.market.account(&id(MALLORY)).unwrap().lots_of(FUTURE);
+        assert_eq!((dated, lots(&bench, MALLORY)), (kept, 3_600));
+        bench.price(1_450 * ONE);
+        bench.pass(6, 0);
+        let absorb = bench.absorb(MALLORY);
+        assert_eq!(bench.apply(&[], absorb).map(drop), absorbed);
+    }
 }

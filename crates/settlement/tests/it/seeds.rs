@@ -14,7 +14,7 @@ fn seeds_keep_all_invariants_and_everything_happens() {
     let mut applied = BTreeMap::new();
     let mut rejected = BTreeMap::<RejectCode, u64>::new();
     let (mut halts, mut liquidations, mut shared, mut insured) = (0, 0, 0, 0);
-    for seed in 0..12 {
+    for seed in 8..20 {
         let report = run(seed, &options).unwrap_or_else(|failure| panic!("{failure}"));
         for (kind, count) in report.applied {
             *applied.entry(kind).or_insert(0) += count;

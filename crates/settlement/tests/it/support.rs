@@ -9,7 +9,7 @@ use quorate_settlement::{
     PeerReceipt, SignedOperation, SignedOrder, Status, fills_of,
 };
 use quorate_types::{
-    AccountId, DomainTag, Epoch, Hash32, InstrumentId, RejectCode, Round, ShardId,
+    AccountId, AssetId, DomainTag, Epoch, Hash32, InstrumentId, RejectCode, Round, ShardId,
 };
 
 pub(crate) const PERPETUAL: InstrumentId = InstrumentId(1);
@@ -160,6 +160,22 @@ impl Bench {
                 amount,
             },
         );
+    }
+
+    /// Deposits atoms of any asset and tries to post them.
+    pub(crate) fn bring(
+        &mut self,
+        number: u8,
+        asset: AssetId,
+        amount: u128,
+    ) -> Result<(), RejectCode> {
+        let body = self
+            .setting
+            .deposit(self.deposits, owner_of(number), asset, amount);
+        self.deposits += 1;
+        self.done(&[], body);
+        self.apply(&[number], Body::Post { asset, amount })
+            .map(drop)
     }
 
     /// The next round of the feed, at a price.
