@@ -367,14 +367,25 @@ impl Beacon {
     }
 
     /// Refuses a departure after which a shard could not hand over: of n members, 2f + 1 must go on, for it is from them that the
-    /// others get the chain's state. They may go one after another, as committees turn.
+    /// others get the chain's state. They may go one after another, as committees turn. Where these turn by themselves a quorum must
+    /// go on: else one that has left would have to stay, beside its operator's next one.
     fn require_staying(&self, leaver: &IdentityKey) -> Result<(), BeaconError> {
         for (shard, state) in (1..).map(ShardId).zip(&self.state.shards) {
             let successor = state.successor.as_ref().map(|next| &next.committee);
-            let committees = [Some(&state.term.committee), successor];
-            for committee in committees.into_iter().flatten() {
-                let members = committee.members().iter().map(|member| &member.identity);
-                let needed = (members.len() - 1) / 3 * 2 + 1;
+            let committees = [Some(&state.term.committee), successor]
+                .into_iter()
+                .flatten();
+            let seated = committees.map(|of| of.members().iter().map(|it| it.identity).collect());
+            let drawn = self.seats(shard).map(|seats| seats.members.clone());
+            for members in seated.chain(drawn) {
+                let members = members.iter();
+                let others = members.len().saturating_sub(1);
+                let mut needed = others / 3 * 2 + 1;
+                if self.rules >= turn::TURNS_FROM {
+                    let size = u32::try_from(members.len()).unwrap_or(0);
+                    let quorum = self.state.parameters.quorum().quorum(size).unwrap_or(0);
+                    needed = needed.max(usize::try_from(quorum).unwrap_or(0).min(others));
+                }
                 let stays = |member: &&IdentityKey| *member != leaver && self.is_registered(member);
                 let leaves = members.clone().any(|member| member == leaver);
                 if leaves && state.stopped.is_none() && members.filter(stays).count() < needed {

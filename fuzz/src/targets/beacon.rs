@@ -36,6 +36,7 @@ fn seats() -> DrawnSeats {
         until: Height(4),
         quorum_per_mille: 700,
         is_vacant: false,
+        departed: members.split_off(3),
         members,
     }
 }

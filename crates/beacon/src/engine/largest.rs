@@ -330,6 +330,7 @@ fn drawn_seats(shard: ShardId) -> DrawnSeats {
         quorum_per_mille: 1_000,
         is_vacant: true,
         members: members().iter().map(|member| member.identity).collect(),
+        departed: members().iter().map(|member| member.identity).collect(),
     }
 }
 

@@ -30,6 +30,8 @@ pub struct DrawnSeats {
     pub is_vacant: bool,
     /// Who was drawn, ascending.
     pub members: Vec<IdentityKey>,
+    /// Who sits and was not registered for the draw, having left or been ejected; ascending.
+    pub departed: Vec<IdentityKey>,
 }
 
 /// A committee that is to be named.
@@ -58,6 +60,9 @@ impl DrawnSeats {
     /// A seat changes hands when the newcomer is there; until then who has it keeps it. And as many stay as can go on without newcomers:
     /// the next quorum, and 2f + 1 of those who sit. So there always is a next committee, if only of those who sit: none only if they could
     /// not be drawn at all.
+    ///
+    /// Of those who have `departed` as few stay as can be, though newcomers must wait for it. They no longer count for their operator, who
+    /// would else gain a seat with each identity that it replaces.
     #[must_use]
     pub fn next(
         &self,
@@ -65,27 +70,32 @@ impl DrawnSeats {
         comes: impl Fn(&IdentityKey) -> bool,
     ) -> Option<NextSeats> {
         let is_drawn = |member: &&IdentityKey| self.members.binary_search(member).is_ok();
-        let (mut from, mut leaving): (Vec<_>, Vec<_>) = sitting.iter().partition(is_drawn);
-        leaving.sort_unstable();
-        let staying = from.len();
+        let has_departed = |member: &IdentityKey| self.departed.binary_search(member).is_ok();
+        let (mut from, mut leaving): (Vec<&IdentityKey>, Vec<&IdentityKey>) =
+            sitting.iter().partition(is_drawn);
+        leaving.sort_unstable_by_key(|member| (has_departed(member), *member));
+        let needed = from
+            .len()
+            .max(2 * usize::from(faults_of(sitting.len())) + 1);
+        let registered = from.len() + leaving.partition_point(|member| !has_departed(member));
         from.extend(leaving);
         let newcomers = self.members.iter();
         let newcomers = newcomers.filter(|member| !sitting.contains(member) && comes(member));
         let newcomers: Vec<&IdentityKey> = newcomers.collect();
-        let needed = 2 * usize::from(faults_of(sitting.len())) + 1;
-        for count in (0..=newcomers.len()).rev() {
-            let least = staying
-                .max(needed)
-                .max(self.members.len().saturating_sub(count));
-            for stay in least.min(sitting.len())..=sitting.len() {
-                let quorum = self.quorum(stay + count);
-                let Some(quorum) = quorum.filter(|quorum| usize::from(*quorum) <= stay) else {
-                    continue;
-                };
-                let seats = from.iter().take(stay).chain(newcomers.iter().take(count));
-                let mut seats: Vec<IdentityKey> = seats.map(|member| **member).collect();
-                seats.sort_unstable();
-                return Some(NextSeats { seats, quorum });
+        let size = self.members.len().min(sitting.len());
+        for most in registered.max(needed)..=sitting.len() {
+            for count in (size.saturating_sub(most)..=newcomers.len()).rev() {
+                let least = needed.max(self.members.len().saturating_sub(count));
+                for stay in least.min(most)..=most {
+                    let quorum = self.quorum(stay + count);
+                    let Some(quorum) = quorum.filter(|quorum| usize::from(*quorum) <= stay) else {
+                        continue;
+                    };
+                    let seats = from.iter().take(stay).chain(newcomers.iter().take(count));
+                    let mut seats: Vec<IdentityKey> = seats.map(|member| **member).collect();
+                    seats.sort_unstable();
+                    return Some(NextSeats { seats, quorum });
+                }
             }
         }
         None
@@ -139,6 +149,7 @@ impl Encode for DrawnSeats {
         self.quorum_per_mille.encode(out);
         encode_flag(self.is_vacant, out);
         encode_list(&self.members, out);
+        encode_list(&self.departed, out);
     }
 }
 
@@ -152,8 +163,10 @@ impl Decode for DrawnSeats {
             quorum_per_mille: Decode::decode(reader)?,
             is_vacant: decode_flag(reader, "vacancy")?,
             members: reader.list("drawn members", NextCommittee::MEMBERS_MAX.into())?,
+            departed: reader.list("departed members", NextCommittee::MEMBERS_MAX.into())?,
         };
         require_ascending(&seats.members, "drawn members")?;
+        require_ascending(&seats.departed, "departed members")?;
         Ok(seats)
     }
 }

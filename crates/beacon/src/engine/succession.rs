@@ -134,7 +134,7 @@ impl Beacon {
     }
 
     /// Tells the shards who sits next, of those that the last draw was about.
-    pub(super) fn tell_seats(&mut self) {
+    pub(super) fn tell_seats(&mut self, was_registered: impl Fn(&IdentityKey) -> bool) {
         let rules = &self.state.parameters.rules;
         let (drawn, height) = (self.next_epoch(), self.state.height.0);
         let until = Height(height.saturating_add(rules.turn_length / 2));
@@ -153,6 +153,13 @@ impl Beacon {
                     continue;
                 }
             }
+            let sitting = self
+                .committee(shard)
+                .into_iter()
+                .flat_map(Committee::members);
+            let mut departed: Vec<IdentityKey> = sitting.map(|member| member.identity).collect();
+            departed.retain(|identity| !was_registered(identity));
+            departed.sort_unstable();
             let seats = DrawnSeats {
                 shard,
                 epoch: self.epoch_after(shard),
@@ -161,6 +168,7 @@ impl Beacon {
                 quorum_per_mille,
                 is_vacant,
                 members: self.state.assignment.members(shard).copied().collect(),
+                departed,
             };
             self.state.seats.insert(shard, seats);
         }

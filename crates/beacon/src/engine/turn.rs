@@ -169,7 +169,7 @@ impl Beacon {
             seed,
         });
         if self.rules >= TURNS_FROM {
-            self.tell_seats();
+            self.tell_seats(|identity| seats.contains_key(identity));
         }
     }
 

@@ -397,6 +397,7 @@ fn succession(world: &mut World, shard: ShardId) -> Operation {
         quorum_per_mille: 0,
         is_vacant: false,
         members: before.clone(),
+        departed: Vec::new(),
     });
     let shown = Succession::of(&next, &seats, &before, *world.certify(header), proof);
     Operation::Succession(Box::new(shown.unwrap()))

@@ -154,6 +154,7 @@ mod tests {
             quorum_per_mille: 0,
             is_vacant: false,
             members: (1..5).map(|byte| IdentityKey([byte; 32])).collect(),
+            departed: Vec::new(),
         };
         let leaf = |shard, bytes: &[u8]| SparseLeaf::new(DrawnSeats::key(shard).hash(), bytes);
         let proof = |leaf| StateProof {

@@ -109,6 +109,7 @@ mod tests {
                 quorum_per_mille: 0,
                 is_vacant: false,
                 members: members.iter().map(|byte| key(*byte)).collect(),
+                departed: Vec::new(),
             }),
         }
     }

@@ -274,6 +274,54 @@ fn by_hand_committees_turn_as_ever() {
     assert_eq!(walk.beacon.successor(ShardId(2)), Some(&next));
 }
 
+fn told(members: Vec<IdentityKey>, departed: &[IdentityKey]) -> DrawnSeats {
+    DrawnSeats {
+        shard: SHARD,
+        epoch: Epoch(1),
+        drawn: Epoch(1),
+        until: Height(9),
+        quorum_per_mille: 667,
+        is_vacant: false,
+        members,
+        departed: departed.to_vec(),
+    }
+}
+
+fn ascending() -> Vec<IdentityKey> {
+    let mut keys: Vec<IdentityKey> = (0..8).map(identity).collect();
+    keys.sort_unstable();
+    keys
+}
+
+#[test]
+fn an_operator_gains_no_seat_by_replacing_its_validator_while_others_join() {
+    // Its identities are the lowest ones, which come first and go last.
+    let keys = ascending();
+    let (own, others) = keys.split_at(4);
+    let mut sitting = [&own[..1], &others[..3]].concat();
+    for turn in 1..4 {
+        let seats = told([&own[turn..=turn], others].concat(), &own[..turn]);
+        sitting = seats.next(&sitting, |_| true).unwrap().seats;
+        assert_eq!(sitting.iter().filter(|seat| own.contains(seat)).count(), 1);
+    }
+}
+
+#[test]
+fn who_is_to_leave_by_lot_stays_for_a_committee_to_grow() {
+    let keys = ascending();
+    let next = told(keys[1..].to_vec(), &[]).next(&keys[..5], |_| true);
+    assert_eq!(next.unwrap().seats.len(), 7);
+}
+
+#[test]
+fn a_shard_is_told_who_has_left_the_register() {
+    let mut walk = by_itself(Placement::Drawn { seats: 4 });
+    let leaver = walk.drawn(1)[0];
+    walk.take(super::validators::leaves(&walk, leaver));
+    walk.draw();
+    assert_eq!(walk.beacon.seats(SHARD).unwrap().departed, [leaver]);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 2_000, ..ProptestConfig::default() })]
 
@@ -282,6 +330,7 @@ proptest! {
         sitting in prop::collection::btree_set(0u32..60, 4..40),
         drawn in prop::collection::btree_set(0u32..60, 4..40),
         comes: [bool; 60],
+        departed in prop::collection::btree_set(0u32..60, 0..30),
         quorum_per_mille in 0u32..=1_000,
     ) {
         let keys = |numbers: &std::collections::BTreeSet<u32>| {
@@ -289,13 +338,8 @@ proptest! {
         };
         let (sitting, members) = (keys(&sitting), keys(&drawn));
         let seats = DrawnSeats {
-            shard: SHARD,
-            epoch: Epoch(1),
-            drawn: Epoch(1),
-            until: Height(9),
             quorum_per_mille,
-            is_vacant: false,
-            members,
+            ..told(members, &keys(&departed))
         };
         let there = |key: &IdentityKey| {
             (0..60u32).zip(comes).any(|(number, comes)| comes && identity(number) == *key)

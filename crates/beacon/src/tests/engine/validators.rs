@@ -1,5 +1,7 @@
 //! Who may register a validator and take it out, and from when on it is drawn.
 
+use alloc::vec::Vec;
+
 use quorate_types::{ChainId, Epoch, IdentityKey, Placement, ShardId};
 
 use super::super::build::*;
@@ -151,7 +153,7 @@ fn who_registers_after_the_freeze_is_drawn_an_epoch_later() {
 }
 
 /// A member's departure, in its operator's next word.
-fn leaves(walk: &Walk, member: IdentityKey) -> Operation {
+pub(super) fn leaves(walk: &Walk, member: IdentityKey) -> Operation {
     let number = (0..VALIDATORS).find(|number| identity(*number) == member);
     let owner = operator(number.unwrap() / 2);
     Operation::Depart(depart(owner, walk.beacon.sequence(&owner), member))
@@ -169,4 +171,32 @@ fn a_committee_is_not_left_by_more_than_others_can_follow() {
     }
     // Another shard can spare one as well.
     walk.take(leaves(&walk, walk.drawn(2)[0]));
+}
+
+#[test]
+fn nor_is_one_that_was_drawn_and_has_no_key_yet() {
+    let mut walk = Walk::new(Placement::Drawn { seats: 4 });
+    walk.beacon.set_rules(quorate_types::RulesNumber(2));
+    let sitting = walk.drawn(1);
+    walk.draw();
+    let drawn = walk.drawn(1).into_iter();
+    let (staying, new): (Vec<_>, Vec<_>) = drawn.partition(|member| sitting.contains(member));
+    walk.take(leaves(&walk, new[0]));
+    let (shard, needed) = (ShardId(1), 3);
+    let too_few = BeaconError::TooFewStay { shard, needed };
+    assert_eq!(walk.refuse(leaves(&walk, staying[0])), too_few);
+}
+
+#[test]
+fn a_quorum_stays_where_committees_turn_by_themselves() {
+    let mut walk = Walk::new(Placement::Everyone);
+    walk.beacon.set_rules(quorate_types::RulesNumber(2));
+    let members = walk.drawn(1);
+    let (shard, needed) = (ShardId(1), usize::from(walk.sitting(1).quorum()));
+    assert!(needed > (members.len() - 1) / 3 * 2 + 1);
+    for member in &members[needed..] {
+        walk.take(leaves(&walk, *member));
+    }
+    let too_few = BeaconError::TooFewStay { shard, needed };
+    assert_eq!(walk.refuse(leaves(&walk, members[0])), too_few);
 }
