@@ -97,6 +97,22 @@ pub enum NetworkError {
         /// The shard.
         shard: ShardId,
     },
+    /// Two markets name one vault, and would both credit each deposit.
+    #[error(
+        "shard {shard} names the vault of another market, and both would credit each deposit: give it one of its own"
+    )]
+    SharedVault {
+        /// The later of them.
+        shard: ShardId,
+    },
+    /// A market with a vault could be given another committee, which takes heights back that the vault has paid for.
+    #[error(
+        "shard {shard} has a vault on Ethereum, which would pay withdrawals that a beacon can take back with a lost shard: leave out the vault or the beacon"
+    )]
+    VaultUnderBeacon {
+        /// The shard.
+        shard: ShardId,
+    },
     /// The supply of an asset over all shards leaves the range of signed 128-bit numbers, or that of a market among them.
     #[error(
         "the supply of asset {asset} over all shards is above 2^127 - 1, or with a market among them above 2^91 - 1"
@@ -105,6 +121,28 @@ pub enum NetworkError {
         /// The asset.
         asset: AssetId,
     },
+}
+
+/// That each deposit of a vault is credited once, and each withdrawal stays.
+fn check_vaults(shards: &[Genesis], has_beacon: bool) -> Result<(), NetworkError> {
+    let mut known = Vec::new();
+    for genesis in shards {
+        let Some(ethereum) = genesis.market.as_ref().and_then(|of| of.ethereum.as_ref()) else {
+            continue;
+        };
+        let (shard, vault) = (
+            genesis.shard,
+            (ethereum.forks.validators_root, ethereum.vault),
+        );
+        if has_beacon {
+            return Err(NetworkError::VaultUnderBeacon { shard });
+        }
+        if known.contains(&vault) {
+            return Err(NetworkError::SharedVault { shard });
+        }
+        known.push(vault);
+    }
+    Ok(())
 }
 
 impl Network {
@@ -134,6 +172,7 @@ impl Network {
     }
 
     fn bind_all(shards: &[Genesis], beacon: Option<&Genesis>) -> Result<Self, NetworkError> {
+        check_vaults(shards, beacon.is_some())?;
         let assets = shards.first().map(|first| first.assets.clone());
         let network = Self {
             assets: assets.unwrap_or_default(),

@@ -379,3 +379,27 @@ fn a_market_is_bound_among_shards_that_fit_it() {
     let much = bind(&|genesis| genesis.allocations[0].amount = 1 << 91);
     assert_eq!(much, Err(NetworkError::Supply { asset: QUOTE }));
 }
+
+#[test]
+fn a_vault_serves_one_market_which_no_beacon_takes_back() {
+    let mut keys = Keys::new(4);
+    let mut shards = [ONE, TWO].map(|shard| Genesis {
+        shard,
+        ..alone(&mut keys, MARKET)
+    });
+    let mut ethereum = quorate_ethereum::mock::Mock::new(5).genesis();
+    for genesis in &mut shards {
+        keys.open_vault(genesis, ethereum.clone());
+    }
+    let shared = NetworkError::SharedVault { shard: TWO };
+    assert_eq!(Network::bind(&shards), Err(shared));
+    ethereum.vault.0[0] ^= 1;
+    keys.open_vault(&mut shards[1], ethereum);
+    Network::bind(&shards).unwrap();
+    let beacon = Genesis {
+        shard: ShardId::BEACON,
+        ..shards[0].clone()
+    };
+    let taken_back = NetworkError::VaultUnderBeacon { shard: ONE };
+    assert_eq!(Network::bind_with_beacon(&shards, &beacon), Err(taken_back));
+}
