@@ -297,12 +297,12 @@ impl Entries {
         }
         sums.retain(|_, sum| sum.lots != 0);
         let sums: Vec<_> = sums.into_iter().collect();
-        // The first is there for orders to be tried against, whatever is held.
-        let count = sums.len().div_ceil(CHUNK).max(1);
-        let others = (0..).zip(0..count).map(|(sub, chunk)| {
+        // Orders are tried against the first. It holds nothing, so that it is never the reason for a refusal.
+        let chunks = std::iter::once(&sums[..0]).chain(sums.chunks(CHUNK));
+        let others = (0..).zip(chunks).map(|(sub, chunk)| {
             let mut account = Account::new(OTHERS, sub);
             account.collateral.insert(facts.quote, BACKING);
-            for (id, position) in sums.iter().skip(chunk * CHUNK).take(CHUNK) {
+            for (id, position) in chunk {
                 account.positions.insert(*id, *position);
             }
             (account.id(), account)

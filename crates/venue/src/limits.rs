@@ -16,6 +16,9 @@ pub const BATCHES_MAX: usize = 32;
 pub const BATCHES_SMALL: usize = 8;
 /// Rounds for which a batch may wait to be ordered, before it is made anew.
 pub const BATCH_ROUNDS: u64 = 400;
+/// Milliseconds for which an order must still be good to be matched, or [`BATCH_ROUNDS`]. One that expires on its way to the chain
+/// would use up the lots of others for nothing.
+pub const ORDER_LIFE_MS: u64 = 5_000;
 /// Milliseconds after which a batch that nobody has heard of is handed in again.
 pub const RESEND_MS: u64 = 3_000;
 /// Lane of the venue's account that batches are numbered in: its owner uses lane 0 for all else.

@@ -7,10 +7,11 @@ mod orders;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_crypto::IdentitySecret;
-use quorate_settlement::{Facts, Market, MarketError, SignedOperation};
+use quorate_settlement::{Clock, Expiry, Facts, Market, MarketError, SignedOperation};
 use quorate_types::{AccountId, Hash32, Height, InstrumentId, RejectCode, SortedMap};
 
 use crate::copy::{Copy, View};
+use crate::limits::{BATCH_ROUNDS, ORDER_LIFE_MS};
 use crate::record::Record;
 use crate::refusal::Why;
 use crate::state::State;
@@ -238,6 +239,14 @@ impl Venue {
     }
 }
 
+/// Whether an order may expire before a fill of it is ordered. The clock of a view lags behind `now_ms`.
+fn ends_soon(expires: Expiry, clock: &Clock, now_ms: u64) -> bool {
+    match expires {
+        Expiry::Round(last) => last < clock.round.forward(BATCH_ROUNDS),
+        Expiry::Time(last_ms) => last_ms < now_ms.max(clock.now_ms).saturating_add(ORDER_LIFE_MS),
+    }
+}
+
 /// Why an order is over for good, if it is.
 fn over(
     market: &Market,
@@ -245,7 +254,7 @@ fn over(
     order: &quorate_settlement::Order,
 ) -> Option<RejectCode> {
     let clock = market.clock();
-    if order.expires.is_over(clock) {
+    if ends_soon(order.expires, clock, clock.now_ms) {
         return Some(RejectCode::OrderExpired);
     }
     let key = quorate_settlement::OrdersKey {

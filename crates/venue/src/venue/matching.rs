@@ -19,6 +19,11 @@ impl Venue {
             let book = self.state.books.get(&order.instrument)?;
             let maker = book.first_against(order.is_buy, order.limit_price)?;
             let against = *self.state.orders.get(&maker)?;
+            let clock = self.copy.as_ref()?.clock();
+            if super::ends_soon(against.signed.order.expires, clock, now_ms) {
+                self.close(maker, Why::Refused(RejectCode::OrderExpired));
+                continue;
+            }
             if against.signed.order.account == order.account {
                 return Some(RejectCode::SelfTrade);
             }

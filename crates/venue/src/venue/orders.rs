@@ -49,7 +49,7 @@ impl Venue {
         now_ms: u64,
     ) -> Result<Placed, Refusal> {
         let id = signed.order.id();
-        self.check(&id, signed)?;
+        self.check(&id, signed, now_ms)?;
         let order = &signed.order;
         if manner == Manner::PostOnly {
             self.close_unfillable(order);
@@ -97,7 +97,7 @@ impl Venue {
     }
 
     /// Everything about an order that does not depend on whom it meets.
-    fn check(&mut self, id: &Hash32, signed: &SignedOrder) -> Result<(), Refusal> {
+    fn check(&mut self, id: &Hash32, signed: &SignedOrder, now_ms: u64) -> Result<(), Refusal> {
         let order = &signed.order;
         let known = self.copy.as_mut().ok_or(Refusal::NotReady)?;
         if order.chain != self.facts.chain {
@@ -144,6 +144,9 @@ impl Venue {
         let instrument = instrument.ok_or(RejectCode::NoInstrument)?;
         if instrument.life == Life::Listed {
             return Err(RejectCode::NotTrading.into());
+        }
+        if super::ends_soon(order.expires, market.clock(), now_ms) {
+            return Err(RejectCode::OrderExpired.into());
         }
         if let Some(code) = super::over(market, self.account, order) {
             return Err(code.into());

@@ -1,5 +1,6 @@
 //! Trades on their way: matched, then certified or refused.
 
+use quorate_settlement::{Expiry, Order};
 use quorate_types::RejectCode;
 use quorate_venue::{Manner, Refusal, Why};
 
@@ -110,4 +111,43 @@ fn what_the_market_refuses_by_then_fails_with_its_code_and_others_do_not() {
     assert_eq!(placed.filled, 1);
     let effects = world.effects();
     assert_eq!(effects.closed[0].why, Why::Refused(RejectCode::PriceBand));
+}
+
+#[test]
+fn no_order_is_matched_that_may_expire_on_its_way() {
+    let mut world = World::new();
+    let view = *world.venue.market().unwrap().clock();
+    // The view is ten seconds old.
+    let now_ms = view.now_ms + 10_000;
+    let mut place = |who, lots, expires, now_ms| {
+        let order = Order {
+            expires,
+            ..world.draft(who, lots, 2_000)
+        };
+        let signed = world.sign(who, order);
+        let placed = world.venue.order(&signed, Manner::Limit, now_ms);
+        placed.map(|placed| placed.filled)
+    };
+    let expired = Err(Refusal::Market(RejectCode::OrderExpired));
+    assert_eq!(place(ADA, -2, Expiry::Time(now_ms + 6_000), now_ms), Ok(0));
+    assert_eq!(place(BOB, 1, Expiry::Time(now_ms + 4_999), now_ms), expired);
+    let rounds = |more| Expiry::Round(view.round.forward(more));
+    assert_eq!(place(BOB, 1, rounds(399), now_ms), expired);
+    assert_eq!(place(BOB, 1, rounds(400), now_ms), Ok(1));
+    // The same goes for one that rests.
+    assert_eq!(place(BOB, 1, rounds(400), now_ms + 1_001), Ok(0));
+    let closed = world.effects().closed;
+    let closed: Vec<_> = closed.iter().map(|of| (of.left, of.why)).collect();
+    assert_eq!(closed, [(1, Why::Refused(RejectCode::OrderExpired))]);
+}
+
+#[test]
+fn a_client_on_a_feed_that_is_out_blocks_no_other_book() {
+    let mut world = World::new();
+    world.place(ADA, -1, 2_000, Manner::Limit).unwrap();
+    world.strand(ADA);
+    world.see();
+    let placed = world.place(BOB, 1, 2_000, Manner::Limit).unwrap();
+    assert_eq!((placed.filled, placed.resting), (0, 1));
+    assert_eq!(world.effects().closed[0].account, world.id(ADA));
 }

@@ -2,7 +2,9 @@
 
 use quorate_crypto::{IdentitySecret, identity};
 use quorate_margin::Terms;
-use quorate_settlement::simulation::{ETH_FEED, QUOTE, Setting, Stamps, listing_of, round_of};
+use quorate_settlement::simulation::{
+    BTC_FEED, ETH_FEED, QUOTE, Setting, Stamps, listing_of, round_of,
+};
 use quorate_settlement::{
     Applied, Authenticator, Body, BudgetKey, Context, Expiry, Leg, Market, Order, SignedOperation,
     SignedOrder,
@@ -153,6 +155,27 @@ impl World {
         let round = round_of(self.prices, self.now_ms, price, &[], &[]);
         let body = self.setting.oracle(&self.market, ETH_FEED, round);
         self.ask(&[], body).unwrap();
+    }
+
+    /// Gives somebody a lot on another feed, which halts.
+    pub(crate) fn strand(&mut self, who: usize) {
+        let (instrument, price) = (InstrumentId(2), 60_000 * ONE);
+        let listing = listing_of(instrument, BTC_FEED, Terms::Perpetual);
+        let tell = |world: &mut Self, number, price| {
+            world.pass(1);
+            let round = round_of(number, world.now_ms, price, &[], &[]);
+            let body = world.setting.oracle(&world.market, BTC_FEED, round);
+            world.ask(&[], body).unwrap();
+        };
+        tell(self, 1, price);
+        self.ask(&[], self.setting.list(listing)).unwrap();
+        let leg = Leg {
+            instrument,
+            lots: 1,
+            price,
+        };
+        self.ask(&[who, OUTSIDER], Body::Trade(vec![leg])).unwrap();
+        tell(self, 2, price / 2);
     }
 
     /// Time goes on, and so does the chain.
