@@ -60,22 +60,23 @@ pub(super) async fn find(
     let enough = usize::from(committee.faults() + 1).min(sources.len().max(1));
     let until = Instant::now() + PATIENCE;
     while Instant::now() < until {
-        let mut without = 0;
+        let (mut answered, mut without) = (0, 0);
         // All at once, so that the silent ones cost one wait; dealings are large, and come from one at a time.
         let asked = sources
             .iter()
             .map(|source| async move { (source, source.heads().await) });
         let answers: Vec<_> = asked.collect::<FuturesUnordered<_>>().collect().await;
-        if answers.iter().filter(|(_, heads)| heads.is_some()).count() >= enough {
-            end = Found::Untold;
-        }
         for (source, heads) in answers {
             let Some(heads) = heads else {
                 continue;
             };
+            let has_them = is_past(&heads, committee);
             let Some(pieces) = source.with_dealings(heads).await else {
+                // One that has the dealings may yet hand them over.
+                answered += usize::from(!has_them);
                 continue;
             };
+            answered += 1;
             let from = || recover(kept, committee, me, &pieces);
             if let Some((share, seats)) = tokio::task::block_in_place(from)? {
                 remember(data_dir, &seats)?;
@@ -88,6 +89,11 @@ pub(super) async fn find(
             end = Found::Lost;
             break;
         }
+        end = if answered >= enough {
+            Found::Untold
+        } else {
+            Found::Unheard
+        };
         tokio::time::sleep(PAUSE).await;
     }
     tracing::error!(%epoch, "no member has dealings with the share of this validator");
