@@ -194,7 +194,7 @@ class Liquidated:
 
 @dataclass(frozen=True)
 class Absorbed:
-    """An insolvent account was closed. Amounts are quote atoms."""
+    """An insolvent account's positions were closed, or some of them. Amounts are quote atoms."""
 
     account: str
     insurance: int

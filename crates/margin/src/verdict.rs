@@ -74,7 +74,7 @@ pub fn verdict(
 /// add-on that it frees, and after every step each maintenance scenario leaves the account what it needs, so that no loss
 /// falls on others. Value that is hidden from the worst case does not pass the second point: the maintenance surplus
 /// would not show it either, and it could be given away piece by piece. An account below maintenance margin has nothing
-/// of its own to pay with, and closes such options through liquidation.
+/// of its own to pay with, and leaves such options to liquidation or absorption.
 ///
 /// Whether a price within the range of the scan is fair is not decided here: that is what the ledger's price bands are
 /// for. Pending operations do not enter: what reduces risk now may still leave R below zero.

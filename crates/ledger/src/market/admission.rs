@@ -334,16 +334,19 @@ impl MarketAdmission {
         market: &mut Market,
         signed: &SignedOperation,
     ) -> Result<Vec<Rehearsed>, RejectCode> {
-        match market.rehearse(signed) {
+        let principals = signed.principals();
+        let is_busy = principals
+            .iter()
+            .any(|account| self.reservations.of(account).is_some() || self.waiting.has(account));
+        let rehearsed = if is_busy {
+            market.rehearse(signed)
+        } else {
+            market.rehearse_alone(signed)
+        };
+        match rehearsed {
             Ok(rehearsed) => Ok(rehearsed),
             Err(code) => {
-                let principals = signed.principals();
-                let is_busy = |account: &AccountId| {
-                    self.reservations.of(account).is_some() || self.waiting.has(account)
-                };
-                let waits = principals.iter().any(is_busy)
-                    || self.unpaid.may_mend(market, &signed.operation.body, code);
-                if !waits {
+                if !is_busy && !self.unpaid.may_mend(market, &signed.operation.body, code) {
                     return Err(code);
                 }
                 let principals = principals.into_iter();
@@ -379,10 +382,13 @@ impl MarketAdmission {
             }
             let mut pending = self.waiting.with(&account, placed(id, signed, rehearsed));
             let outlook = match market.outlook(account, &pending.lanes) {
-                // More than margin is computed for: each fill is judged when its turn has come.
-                Err(RejectCode::InDoubtLimit) if is_batch => {
+                // More than margin is computed for. Each fill is judged when its turn has come: no client holds up a venue's batches.
+                Err(_) if is_batch => {
                     pending.has_unknown = true;
-                    market.outlook(account, &[])?
+                    let Ok(alone) = market.outlook(account, &[]) else {
+                        continue;
+                    };
+                    alone
                 }
                 other => other?,
             };

@@ -118,7 +118,11 @@ impl PreparedOperation {
         let signed = SignedOperation::from_bytes(bytes).ok();
         let is_known = |of: &SignedOperation| {
             let body = &of.operation.body;
-            body.since() <= number && (rules.ethereum.is_some() || !body.is_of_ethereum())
+            // No chain can end a doubt: it would lock its money, and keep the account's fills from settling.
+            let is_retired = number >= RulesNumber(2) && matches!(body, Body::CrossPrepare { .. });
+            body.since() <= number
+                && !is_retired
+                && (rules.ethereum.is_some() || !body.is_of_ethereum())
         };
         let Some(signed) = signed.filter(is_known) else {
             return Self {

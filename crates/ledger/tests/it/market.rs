@@ -7,14 +7,15 @@ use quorate_ledger::{
     AdmissionError, AdmissionLimits, AuthenticatedOperation, Execution, Ledger, LedgerError,
     MarketAdmission, PreparedBlock, receipt_proof,
 };
-use quorate_margin::{Terms, Verdict};
+use quorate_margin::{CASH_LIMIT, Terms, Verdict};
+use quorate_settlement::limits::SUPPLY_MAX;
 use quorate_settlement::simulation::{ETH_FEED, Keys, QUOTE, listing_of, round_of};
 use quorate_settlement::{
-    Account, Body, Event, Expiry, Fill, Leg, Order, SettlementStatement, SignedOperation,
+    Account, Body, Context, Event, Expiry, Fill, Leg, Order, SettlementStatement, SignedOperation,
     SignedOrder, fills_of,
 };
 use quorate_types::{
-    AccountId, Bucket, ChainId, Decode, DomainTag, Encode, EntryKey, Genesis, InstrumentId,
+    AccountId, Bucket, ChainId, Decode, DomainTag, Encode, EntryKey, Genesis, Hash32, InstrumentId,
     MarketGenesisError, Outcome, RejectCode, Round, RulesNumber, ShardId, StateKey, TransactionId,
     ValidatorIndex,
 };
@@ -615,6 +616,105 @@ fn what_costs_nothing_keeps_out_no_price_and_no_keeper() {
     // Its place is free once it is executed.
     gate.commit(ME, &[hasty, sure, until(&fund, 1_001)]);
     assert_eq!(gate.offer(&until(&fund, 1_002)), Ok(vec![]));
+}
+
+fn doubt(name: u8, cash: i128) -> Body {
+    Body::CrossPrepare {
+        cross: Hash32([name; 32]),
+        cash,
+        peers: vec![ShardId(7)],
+        deadline: Round(100),
+    }
+}
+
+#[test]
+fn nothing_is_put_in_doubt_under_later_rules() {
+    let unknown = Some(RejectCode::BadEncoding);
+    for (rules, code) in [(RulesNumber::FIRST, None), (RulesNumber::NEWEST, unknown)] {
+        let mut world = World::under(rules);
+        let prepare = world.keys.sign(&[(0, 0)], doubt(1, 5));
+        assert_eq!(codes(&world.run(&[prepare])), [code]);
+    }
+}
+
+#[test]
+fn a_client_beyond_the_range_of_margin_holds_up_no_batch() {
+    let mut gate = Gate::new();
+    let (instrument, strike, expiry_ms) = (InstrumentId(2), PRICE, 10_000);
+    let listing = listing_of(instrument, ETH_FEED, Terms::Call { strike, expiry_ms });
+    let keys = &gate.world.keys;
+    let leg = Leg {
+        instrument,
+        lots: 1,
+        price: PRICE / 100,
+    };
+    let opened = [
+        keys.list(listing),
+        keys.price(ETH_FEED, round_of(2, 2_000, PRICE, &[expiry_ms], &[])),
+        gate.world.post(0, 0, 900),
+        gate.world.post(1, 0, 900),
+        keys.sign(&[(0, 1), (1, 1)], Body::Trade(vec![leg])),
+    ];
+    assert_eq!(codes(&gate.commit(0, &opened)), [None; 5]);
+    // Doubts from before the chain went over, as large as they can be.
+    let cash = i128::try_from(gate.world.account(0).collateral_of(QUOTE)).unwrap();
+    let most = i128::try_from(SUPPLY_MAX).unwrap() - 1;
+    let amounts = [vec![most; 15], vec![CASH_LIMIT - 1 - cash - 15 * most]].concat();
+    for (name, cash) in (2..).zip(amounts) {
+        let signed = gate.world.keys.sign(&[(0, name.into())], doubt(name, cash));
+        gate.world.ledger.market().unwrap().with(|market| {
+            let clock = market.clock();
+            let (round, now_ms, epoch) = (clock.round, clock.now_ms, clock.epoch);
+            let context = Context {
+                round,
+                now_ms,
+                epoch,
+            };
+            drop(market.apply(context, &signed).unwrap());
+        });
+    }
+    for _ in 0..10 {
+        gate.commit(0, &[]);
+    }
+    let statement = SettlementStatement {
+        chain: gate.world.genesis.chain_id(),
+        feed: ETH_FEED,
+        expiry_ms,
+        price: 2 * PRICE,
+    };
+    let (keys, accounts) = (&gate.world.keys, 8);
+    let signature = keys.certify(&statement.signing_bytes());
+    let page = Body::ExpirePage {
+        instrument,
+        accounts,
+    };
+    let paid = [Body::SettlePrice(statement, signature), page].map(|body| keys.sign(&[], body));
+    assert_eq!(codes(&gate.commit(0, &paid)), [None; 2]);
+    let batch = gate.world.batch(0, 0, &[(1, PRICE)]);
+    // Of the buyer nothing can be said.
+    assert_eq!(gate.offer(&batch).map(|verdicts| verdicts.len()), Ok(2));
+    assert_eq!(codes(&gate.commit(ME, &[batch])), [None]);
+}
+
+#[test]
+fn what_only_a_line_of_credit_stands_against_is_refused_at_once() {
+    let mut gate = Gate::new();
+    let grant = Body::GrantBudget {
+        venue: gate.world.keys.account(2),
+        feed: ETH_FEED,
+        amount: 800 * DOLLAR,
+    };
+    let granted = [
+        gate.world.post(0, 0, 900),
+        gate.world.keys.sign(&[(0, 1)], grant),
+    ];
+    assert_eq!(codes(&gate.commit(0, &granted)), [None; 2]);
+    let (asset, amount) = (QUOTE, 200 * DOLLAR);
+    let keys = &gate.world.keys;
+    let release = keys.sign(&[(0, 2)], Body::Release { asset, amount });
+    let code = RejectCode::RobustMargin;
+    assert_eq!(gate.offer(&release), Err(code.into()));
+    assert_eq!(codes(&gate.commit(0, &[release])), [Some(code)]);
 }
 
 #[test]

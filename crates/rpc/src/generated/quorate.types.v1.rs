@@ -323,7 +323,7 @@ pub mod market_event {
         /// A slice of an account changed hands.
         #[prost(message, tag = "7")]
         Liquidated(super::AccountLiquidated),
-        /// An insolvent account was closed.
+        /// An insolvent account's positions were closed, or some of them.
         #[prost(message, tag = "8")]
         Absorbed(super::AccountAbsorbed),
         /// A position in an expired instrument was paid out.
@@ -419,7 +419,7 @@ pub struct AccountLiquidated {
     #[prost(string, tag = "2")]
     pub penalty_atoms: ::prost::alloc::string::String,
 }
-/// An insolvent account was closed.
+/// An insolvent account's positions were closed, or some of them.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AccountAbsorbed {
     /// The account, 32 bytes.
@@ -431,7 +431,7 @@ pub struct AccountAbsorbed {
     /// Quote atoms that those on the other side of its positions paid.
     #[prost(string, tag = "3")]
     pub shared_atoms: ::prost::alloc::string::String,
-    /// Quote atoms that nobody could pay, left as debt.
+    /// Quote atoms of the account's debt afterwards.
     #[prost(string, tag = "4")]
     pub left_atoms: ::prost::alloc::string::String,
 }

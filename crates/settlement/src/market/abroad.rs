@@ -233,9 +233,17 @@ impl Abroad<'_> {
     }
 
     /// Puts some of a free balance behind the account's positions, if it counts there now: it pays debt first, and ends a call that
-    /// it cures. Else it stays free.
+    /// it cures. Else it stays free. Anybody may have sent it, so it ties the account to no further feed, nor closer to one that is out.
     pub fn post(&mut self, id: AccountId, asset: AssetId, amount: u128) {
         self.settle();
+        let market = &*self.market;
+        if let Some(terms) = market.assets.get(&asset).and_then(|of| of.collateral) {
+            let feeds = market.account(&id).map(|of| market.feeds_of(of));
+            let is_exposed = feeds.is_some_and(|feeds| feeds.contains(&terms.feed));
+            if !is_exposed || market.require_feed(terms.feed).is_err() {
+                return;
+            }
+        }
         let posted = self.market.post(id, asset, amount);
         if let Ok(applied) = self.market.close(posted) {
             self.applied.append(applied);

@@ -1,5 +1,7 @@
 //! The end of an insolvent account: insurance pays first, then those on the other side of its positions.
 
+use std::cmp::Reverse;
+
 use quorate_margin::mul_div_floor;
 use quorate_types::{AccountId, InstrumentId, RejectCode, RulesNumber};
 
@@ -17,6 +19,19 @@ const RANK_SCALE: i128 = 1_000_000;
 
 /// A position's instrument and lots, and what it counts for when a loss is spread.
 type Weighed = (InstrumentId, i64, i128);
+
+/// One position of an absorbed account, while it is closed.
+struct Closing {
+    account: AccountId,
+    instrument: InstrumentId,
+    /// Lots that are left, negative if short.
+    lots: i64,
+    /// What is left of the loss that goes with them, in quote atoms.
+    share: i128,
+    /// Against how many it was closed, and what they bore.
+    reduced: usize,
+    shared: i128,
+}
 
 fn total(weights: &[Weighed]) -> Result<i128, RejectCode> {
     let mut weights = weights.iter();
@@ -178,52 +193,84 @@ impl Market {
         lots: i64,
         share: i128,
     ) -> Result<i128, RejectCode> {
-        let (mut lots_left, mut share_left) = (lots.unsigned_abs(), share);
-        let (mut reduced, mut shared) = (0, 0);
-        for other in self.other_side(id, instrument, lots)? {
-            if lots_left == 0 || reduced == REDUCED_MAX {
+        let mut closing = Closing {
+            account: id,
+            instrument,
+            lots,
+            share,
+            reduced: 0,
+            shared: 0,
+        };
+        let mut others = self.other_side(id, instrument, lots)?;
+        if self.rules < RulesNumber(2) {
+            others.truncate(REDUCED_MAX);
+        } else {
+            // Half of the places go by rank, to those who can pay for closing. The others go by size, and to anybody: else accounts of
+            // one lot each, or without quote, could keep the position open.
+            let mut later = Vec::new();
+            for other in others {
+                let is_wanted = closing.lots != 0 && closing.reduced < REDUCED_MAX / 2;
+                if !(is_wanted && self.reduce(&mut closing, other, false)?) {
+                    later.push(other);
+                }
+            }
+            later.sort_unstable_by_key(|&(other, held)| (Reverse(held), other));
+            others = later;
+        }
+        for other in others {
+            if closing.lots == 0 || closing.reduced == REDUCED_MAX {
                 break;
             }
-            let held = self
-                .account(&other)
-                .map_or(0, |account| account.lots_of(instrument));
-            let size = lots_left.min(held.unsigned_abs());
-            let closed = i64::try_from(size).map_err(|_| RejectCode::Overflow)? * lots.signum();
-            // The most that its part can be, rounded up.
-            let wanted = mul_div_floor(-share_left, i128::from(size), i128::from(lots_left));
-            let wanted = -wanted.ok_or(RejectCode::Overflow)?;
-            let Some(room) = self.room(other, instrument, closed)? else {
-                continue;
-            };
-            let borne = wanted.min(room);
-            let cash = self.marked(instrument, closed)?;
-            let given = Part {
-                instrument,
-                lots: -closed,
-                cash,
-            };
-            let taken = Part {
-                instrument,
-                lots: closed,
-                cash: -cash,
-            };
-            self.shift(id, &[given], borne, Payer::Protocol)?;
-            self.shift(other, &[taken], -borne, Payer::Protocol)?;
-            reduced += 1;
-            lots_left -= size;
-            share_left -= self.assigned(wanted, borne);
-            shared += borne;
+            self.reduce(&mut closing, other, self.rules >= RulesNumber(2))?;
         }
-        Ok(shared)
+        Ok(closing.shared)
     }
 
-    /// Who holds the opposite of `lots`, those first whose position is largest for what they are worth; then by id.
+    /// Closes as much as can be against one who holds so many lots on the other side, unless it is passed over. One that `may_owe` is
+    /// left with debt for what it cannot pay, as at an expiry.
+    fn reduce(
+        &mut self,
+        closing: &mut Closing,
+        (other, held): (AccountId, u64),
+        may_owe: bool,
+    ) -> Result<bool, RejectCode> {
+        let (instrument, left) = (closing.instrument, closing.lots.unsigned_abs());
+        let size = left.min(held);
+        let closed = i64::try_from(size).map_err(|_| RejectCode::Overflow)? * closing.lots.signum();
+        // The most that its part can be, rounded up.
+        let wanted = mul_div_floor(-closing.share, i128::from(size), i128::from(left));
+        let wanted = -wanted.ok_or(RejectCode::Overflow)?;
+        let Some(room) = self.room(other, instrument, closed, may_owe)? else {
+            return Ok(false);
+        };
+        let borne = wanted.min(room);
+        let cash = self.marked(instrument, closed)?;
+        let given = Part {
+            instrument,
+            lots: -closed,
+            cash,
+        };
+        let taken = Part {
+            instrument,
+            lots: closed,
+            cash: -cash,
+        };
+        self.shift(closing.account, &[given], borne, Payer::Protocol)?;
+        self.shift(other, &[taken], -borne, Payer::Protocol)?;
+        closing.reduced += 1;
+        closing.lots -= closed;
+        closing.share -= self.assigned(wanted, borne);
+        closing.shared += borne;
+        Ok(true)
+    }
+
+    /// Who holds the opposite of `lots`, and how many: those first whose position is largest for what they are worth; then by id.
     fn other_side(
         &self,
         id: AccountId,
         instrument: InstrumentId,
         lots: i64,
-    ) -> Result<Vec<AccountId>, RejectCode> {
+    ) -> Result<Vec<(AccountId, u64)>, RejectCode> {
         let mut ranked = Vec::new();
         let first = (instrument, AccountId([0; 32]));
         let holders = self.holders.range(first..);
@@ -236,25 +283,26 @@ impl Market {
                 continue;
             }
             let stake = self.marked(instrument, held)?.abs();
-            let worth = self.equity(account)?.max(1);
-            let rank = mul_div_floor(stake, RANK_SCALE, worth).unwrap_or(i128::MAX);
-            ranked.push((std::cmp::Reverse(rank), *other));
+            let worth = self.equity(account)?;
+            // Closed at the mark, it would leave its whole deficit to those who are opposite the rest of its positions.
+            if worth < 0 && self.rules >= RulesNumber(2) {
+                continue;
+            }
+            let rank = mul_div_floor(stake, RANK_SCALE, worth.max(1)).unwrap_or(i128::MAX);
+            ranked.push((Reverse(rank), (*other, held.unsigned_abs())));
         }
         ranked.sort_unstable();
-        // Later rules count those who are reduced: as many who cannot pay would shield all others.
-        if self.rules < RulesNumber(2) {
-            ranked.truncate(REDUCED_MAX);
-        }
         Ok(ranked.into_iter().map(|(_, other)| other).collect())
     }
 
     /// What somebody on the other side can bear beyond closing `lots` at the mark: what it has above maintenance margin, and
-    /// no more than the collateral that closing leaves it. None if it cannot even pay for closing.
+    /// no more than the collateral that closing leaves it. None if it is passed over.
     fn room(
         &mut self,
         other: AccountId,
         instrument: InstrumentId,
         lots: i64,
+        may_owe: bool,
     ) -> Result<Option<i128>, RejectCode> {
         let account = self.account(&other).ok_or(RejectCode::NoAccount)?;
         let paid = self.paid_when_closed(account, instrument, lots)?;
@@ -262,14 +310,15 @@ impl Market {
         let rest = have
             .saturating_add(paid)
             .saturating_sub(self.reserved(other));
+        let is_closed = rest >= 0 || may_owe;
         // From rules 2 on any number are passed over, which must be cheap; and so is one that is beyond the range of margin.
         let passes_over = self.rules >= RulesNumber(2);
-        if rest < 0 && passes_over {
+        if !is_closed && passes_over {
             return Ok(None);
         }
         match self.maintenance(&account.clone()) {
             Err(RejectCode::Overflow) if passes_over => Ok(None),
-            above => Ok((rest >= 0).then_some(rest.min(above?.max(0)))),
+            above => Ok(is_closed.then_some(rest.clamp(0, above?.max(0)))),
         }
     }
 

@@ -144,7 +144,7 @@ impl Market {
             return Err(RejectCode::NoAsset);
         }
         let have = self.require_thawed(id)?.collateral_of(asset);
-        // What is released whole needs no price: anybody may have posted it.
+        // What is released whole needs no price: a remnant must not freeze the account.
         let leaves = self.rules >= RulesNumber(2) && asset != self.facts.quote && amount == have;
         if !leaves {
             self.require_fresh(&[id])?;

@@ -100,7 +100,7 @@ impl Market {
         Hash32(hash.finish())
     }
 
-    /// The market whose entries these are, in any order. What is derived is computed anew, and all invariants are checked.
+    /// The market whose entries these are, in any order. What is derived is computed anew, and the books are checked.
     ///
     /// # Errors
     /// Anything but the entries of a market with these facts.

@@ -25,7 +25,7 @@ struct Slice {
 }
 
 impl Market {
-    /// A liquidator takes a slice of an account: the same percentage of every position and of all collateral but the quote
+    /// A liquidator takes a slice of an account: the same percentage of every live position and of all collateral but the quote
     /// asset, at the mark less a discount. Only from an account with U < 0; only after a call ran out, or at once if the
     /// shortage is severe; and no more than brings the account back to initial margin.
     pub(super) fn liquidate(
@@ -44,6 +44,10 @@ impl Market {
         let account = self.require_open(id)?;
         self.require_unsettled(account)?;
         self.require_rounds(account, rounds)?;
+        // It buys collateral too, at the prices that it names.
+        if !rounds.iter().all(|named| self.is_present(named)) {
+            return Err(RejectCode::OldRound);
+        }
         let account = account.clone();
         let since = self.auction(id, &account)?;
         if discount_bp > self.discount(since) {
@@ -111,7 +115,7 @@ impl Market {
         discount.min(parameters.auction_most_bp)
     }
 
-    /// A slice of an account. Lots round away from zero, so that any slice takes something of every position. The penalty is
+    /// A slice of an account. Lots round away from zero, so that any slice takes something of every live position. The penalty is
     /// at most the slice's part of the account's equity: nobody is driven below zero by it.
     fn slice(
         &self,
@@ -223,7 +227,7 @@ impl Market {
         let cash = slice.penalty - insured - value;
         self.shift(liquidator, &taken, cash, Payer::Owner)?;
         if !taken.is_empty() {
-            // A slice has something of every position, however many they are.
+            // A slice has something of every live position, however many they are.
             self.require_room(liquidator, |_| had.max(taken.len()))?;
         }
         self.noted.insurance += insured.unsigned_abs();

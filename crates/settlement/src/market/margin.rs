@@ -189,16 +189,21 @@ impl Market {
         fresh_round(feed, self.clock.now_ms)
     }
 
-    /// Feeds that an account is exposed to, ascending: settled positions are worth the same whatever a feed says.
-    pub(super) fn feeds_of(&self, account: &Account) -> Vec<FeedId> {
+    /// The feed of each position: settled ones are worth the same whatever a feed says.
+    pub(super) fn feeds_of_positions(&self, account: &Account) -> impl Iterator<Item = FeedId> {
         let positions = account.positions.keys();
         let instruments = positions.filter_map(|id| self.instruments.get(id));
-        let live = instruments
-            .filter(|instrument| !matches!(instrument.life, crate::entity::Life::Settled { .. }));
+        instruments
+            .filter(|instrument| !matches!(instrument.life, crate::entity::Life::Settled { .. }))
+            .map(|instrument| instrument.feed)
+    }
+
+    /// Feeds that an account is exposed to, ascending.
+    pub(super) fn feeds_of(&self, account: &Account) -> Vec<FeedId> {
         let collateral = account.collateral.keys();
         let collateral = collateral.filter_map(|id| self.assets.get(id)?.collateral);
-        let mut feeds: Vec<FeedId> = live
-            .map(|instrument| instrument.feed)
+        let mut feeds: Vec<FeedId> = self
+            .feeds_of_positions(account)
             .chain(collateral.map(|collateral| collateral.feed))
             .collect();
         feeds.sort_unstable();

@@ -1,12 +1,12 @@
 //! Rounds of feeds: the ladder of tests that a round passes before it counts.
 
-use quorate_types::{FeedId, RejectCode, Signature};
+use quorate_types::{RejectCode, RulesNumber, Signature};
 
 use super::Market;
 use crate::applied::Event;
 use crate::authentic::Authenticator;
-use crate::entity::{Feed, FeedRound, Halt};
-use crate::operation::OracleStatement;
+use crate::entity::{Account, Feed, FeedRound, Halt};
+use crate::operation::{NamedRound, OracleStatement};
 
 impl Market {
     /// Takes a round of a feed. In order of the tests: signature; a round after the last one seen; a time after the last
@@ -72,34 +72,35 @@ impl Market {
         Ok(())
     }
 
-    /// Whether an operation names the present rounds of all feeds that an account is exposed to, which must be fresh.
+    /// That all feeds that an account is exposed to are fresh, and an operation names their present rounds. From rules 2 on only those of
+    /// its positions count: else its owner voids the operation by posting or releasing an atom.
     pub(super) fn require_rounds(
         &self,
-        account: &crate::entity::Account,
-        rounds: &[crate::operation::NamedRound],
+        account: &Account,
+        rounds: &[NamedRound],
     ) -> Result<(), RejectCode> {
         let feeds = self.feeds_of(account);
         for feed in &feeds {
             self.require_feed(*feed)?;
         }
-        let last = |feed: &FeedId| {
-            self.feeds
-                .get(feed)
-                .and_then(|feed| Some(feed.last.as_ref()?.round))
-        };
-        let named: Vec<(FeedId, u64)> = rounds
-            .iter()
-            .map(|named| (named.feed, named.round))
-            .collect();
-        let expected: Option<Vec<(FeedId, u64)>> = feeds
-            .iter()
-            .map(|feed| Some((*feed, last(feed)?)))
-            .collect();
-        if expected.as_ref() == Some(&named) {
-            Ok(())
+        let are_named = if self.rules >= RulesNumber(2) {
+            let is_named = |feed| {
+                rounds
+                    .iter()
+                    .any(|of| of.feed == feed && self.is_present(of))
+            };
+            self.feeds_of_positions(account).all(is_named)
         } else {
-            Err(RejectCode::OldRound)
-        }
+            rounds.iter().map(|named| named.feed).eq(feeds)
+                && rounds.iter().all(|named| self.is_present(named))
+        };
+        are_named.then_some(()).ok_or(RejectCode::OldRound)
+    }
+
+    /// Whether this is its feed's last round.
+    pub(super) fn is_present(&self, named: &NamedRound) -> bool {
+        let last = self.feeds.get(&named.feed).and_then(|of| of.last.as_ref());
+        last.is_some_and(|last| last.round == named.round)
     }
 }
 

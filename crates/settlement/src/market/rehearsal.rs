@@ -100,6 +100,25 @@ impl Market {
     /// # Errors
     /// The code with which it would be rejected.
     pub fn rehearse(&mut self, signed: &SignedOperation) -> Result<Vec<Rehearsed>, RejectCode> {
+        self.rehearse_with(signed, signed.is_weighed_later())
+    }
+
+    /// As [`Market::rehearse`] where nothing is pending on any principal: margin is tested as execution will.
+    ///
+    /// # Errors
+    /// The code with which it would be rejected.
+    pub fn rehearse_alone(
+        &mut self,
+        signed: &SignedOperation,
+    ) -> Result<Vec<Rehearsed>, RejectCode> {
+        self.rehearse_with(signed, false)
+    }
+
+    fn rehearse_with(
+        &mut self,
+        signed: &SignedOperation,
+        is_weighed_later: bool,
+    ) -> Result<Vec<Rehearsed>, RejectCode> {
         if let Some(foreseen) = self.foresee(&signed.operation.body) {
             return foreseen.map(|()| Vec::new());
         }
@@ -110,7 +129,7 @@ impl Market {
                 .rehearse_fills(venue, fills, &prepared);
         }
         let before = self.portfolios(signed)?;
-        self.is_rehearsing = signed.is_weighed_later();
+        self.is_rehearsing = is_weighed_later;
         let result = self.dispatch(&prepared, &Believing);
         self.is_rehearsing = false;
         let after = result.and_then(|()| self.portfolios(signed));
@@ -195,9 +214,9 @@ impl Market {
                 if is_filled && line.is_some_and(|line| self.budgets.contains_key(&line)) {
                     continue;
                 }
-                let change = difference(&before?, &self.portfolio_at(account)?)?;
+                let change = before.and_then(|of| difference(&of, &self.portfolio_at(account)?));
                 let changes = rehearsed.entry(account).or_default();
-                changes.push(change.filter(|_| is_filled));
+                changes.push(change.ok().flatten().filter(|_| is_filled));
             }
         }
         let rehearsed = rehearsed.into_iter();

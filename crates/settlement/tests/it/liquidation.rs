@@ -312,6 +312,14 @@ fn crash(bench: &mut Bench) {
     bench.pass(4 + 6, 0);
 }
 
+/// Alice takes all her quote away, and leaves other collateral.
+fn take_gain(bench: &mut Bench) {
+    bench.bring(ALICE, ETH, 10_000_000_000).unwrap();
+    bench.done(&[], Body::Mark { account: id(ALICE) });
+    let (asset, amount) = (QUOTE, bench.collateral(ALICE));
+    bench.done(&[ALICE], Body::Release { asset, amount });
+}
+
 fn worth(bench: &mut Bench, number: u8) -> i128 {
     bench.market.standing(id(number)).unwrap().equity
 }
@@ -338,15 +346,79 @@ fn one_lot_does_not_bear_what_others_cannot() {
             bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
             bench.trade(MALLORY, BOB, &[Bench::leg(instrument, 1, SPOT)]);
             crash(&mut bench);
-            // Alice has taken her gain away.
-            bench.bring(ALICE, ETH, 10_000_000_000).unwrap();
-            bench.done(&[], Body::Mark { account: id(ALICE) });
-            let (asset, amount) = (QUOTE, bench.collateral(ALICE));
-            bench.done(&[ALICE], Body::Release { asset, amount });
+            take_gain(&mut bench);
             let (before, absorb) = (worth(&mut bench, BOB), bench.absorb(MALLORY));
             bench.done(&[], absorb);
             assert_eq!((before - worth(&mut bench, BOB)) / DOLLAR, dollars);
         }
+    }
+}
+
+#[test]
+fn who_cannot_pay_for_closing_is_closed_last_and_owes_it() {
+    for has_payer in [false, true] {
+        let mut bench = Bench::new();
+        bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+        if has_payer {
+            bench.trade(CAROL, BOB, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+        }
+        crash(&mut bench);
+        // Alice comes first, and loses 400 of her gain again.
+        take_gain(&mut bench);
+        bench.price(1_455 * ONE);
+        let (before, absorb) = (worth(&mut bench, ALICE), bench.absorb(MALLORY));
+        bench.done(&[], absorb);
+        let account = |number| bench.market.account(&id(number)).unwrap();
+        assert_eq!(account(MALLORY).lots_of(PERPETUAL), 0);
+        let alice = (account(ALICE).lots_of(PERPETUAL), account(ALICE).debt);
+        let owed = 400 * DOLLAR.unsigned_abs();
+        assert_eq!(alice, if has_payer { (-8_000, 0) } else { (0, owed) });
+        assert_eq!(worth(&mut bench, ALICE), before);
+    }
+}
+
+#[test]
+fn an_absorption_does_not_squeeze_the_deficit_of_another_onto_its_last_lot() {
+    for (rules, kept) in [(RulesNumber::FIRST, 1), (RulesNumber::NEWEST, 8_000)] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        let other = 100;
+        bench.deposit(other, 40_000);
+        bench.post(other, 40_000);
+        bench.trade(other, ALICE, &[Bench::leg(FUTURE, 8_000, SPOT)]);
+        bench.trade(other, ALICE, &[Bench::leg(PERPETUAL, -7_999, SPOT)]);
+        bench.trade(other, ALICE, &[Bench::leg(FUTURE, 7_900, SPOT)]);
+        bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+        crash(&mut bench);
+        let call = bench.call(other);
+        bench.done(&[], call);
+        bench.pass(4 + 6, 0);
+        let absorb = bench.absorb(other);
+        bench.done(&[], absorb);
+        let mallory = bench.market.account(&id(MALLORY)).unwrap();
+        assert_eq!(mallory.lots_of(PERPETUAL), kept);
+    }
+}
+
+#[test]
+fn accounts_of_one_lot_shield_nobody_from_an_absorption() {
+    for (rules, left) in [(RulesNumber::FIRST, 8_000 - 64), (RulesNumber::NEWEST, 0)] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+        crash(&mut bench);
+        // Not even one who cannot pay.
+        take_gain(&mut bench);
+        bench.price(1_455 * ONE);
+        for number in 100..164 {
+            bench.deposit(number, 5);
+            bench.post(number, 5);
+            bench.trade(BOB, number, &[Bench::leg(PERPETUAL, 1, 1_455 * ONE)]);
+        }
+        let absorb = bench.absorb(MALLORY);
+        bench.done(&[], absorb);
+        let mallory = bench.market.account(&id(MALLORY)).unwrap();
+        assert_eq!(mallory.lots_of(PERPETUAL), left);
     }
 }
 

@@ -92,7 +92,7 @@ pub enum MarketEvent {
         /// What it paid for that, in quote atoms.
         penalty: u128,
     },
-    /// An insolvent account was closed.
+    /// An insolvent account's positions were closed, or some of them.
     Absorbed {
         /// The account.
         account: AccountId,
@@ -100,7 +100,7 @@ pub enum MarketEvent {
         insurance: u128,
         /// Quote atoms that counterparties paid.
         shared: u128,
-        /// Quote atoms that nobody could pay, left as debt.
+        /// Quote atoms of the account's debt afterwards.
         left: u128,
     },
     /// A position was paid out.
