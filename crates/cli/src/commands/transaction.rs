@@ -304,7 +304,10 @@ pub(crate) async fn carry_out(
             reason = stop.asked() => Err(anyhow!("stopped ({reason})").into()),
         };
         let unknown = format!("{paid}, do not send it again; whether it has arrived is not known");
-        shown.arrived = Some(arrived.map_err(|failure| failure.context(unknown))?);
+        let mut facts = handed.signed.facts(None);
+        facts["certified"] = true.into();
+        let arrived = arrived.map_err(|failure| failure.context(unknown).with_facts(facts));
+        shown.arrived = Some(arrived?);
     }
     print(&shown, json)?;
     if shown.arrived.is_some_and(|arrived| !arrived.exists) {

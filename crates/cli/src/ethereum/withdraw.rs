@@ -124,6 +124,7 @@ fn unproved(failure: Failure, transaction: &str, out: &Path, endpoint: &str) -> 
     );
     failure
         .context(story)
+        .with_facts(serde_json::json!({ "transaction": transaction, "certified": true }))
         .advise(format!("The proof, for the vault:\n  {command}"))
 }
 
@@ -142,4 +143,16 @@ fn text(withdrawn: &Withdrawn) -> String {
         "{}proof        {proof}\npays         {to}, as soon as the vault {vault} has the proof\n",
         transaction::text(operation)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scripts_learn_that_a_withdrawal_without_its_proof_has_happened() {
+        let failure = unproved(anyhow!("no room").into(), "ab", Path::new("p"), "URL");
+        let facts = serde_json::json!({ "transaction": "ab", "certified": true });
+        assert_eq!(failure.json().unwrap()["error"], facts);
+    }
 }
