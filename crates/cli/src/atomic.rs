@@ -140,7 +140,7 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
         let error = anyhow!(
             "it can never commit, as shard {shard} proves: nothing is handed in, and no fee is due"
         );
-        let advice = "To try again, mend the cause (docs/settlement.md lists them), give the file another `nonce`, and have everybody sign that.";
+        let advice = "To try again, mend the cause (docs/atomic.md lists them), give the file another `nonce`, and have everybody sign that.";
         return Err(Failure::new(Kind::Rejected, error).advise(advice.to_owned()));
     }
     let had_committed = outcome == Some(Outcome::Commit);

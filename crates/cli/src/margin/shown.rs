@@ -109,9 +109,9 @@ impl Facts {
     pub(super) fn text(&self) -> String {
         let mut text = format!("{}\n\n", self.meaning());
         text += &output::list([
-            ("R, all that is pending at its worst", self.robust.clone()),
-            ("M, nothing pending", self.surplus.clone()),
-            ("U, certified credits at their best", self.upper.clone()),
+            ("R, initial, pending at its worst", self.robust.clone()),
+            ("M, initial, nothing pending", self.surplus.clone()),
+            ("U, maintenance, certified credits", self.upper.clone()),
             ("cash, with futures' entries", self.cash.clone()),
             ("pending cash beside the feeds", self.loose.clone()),
             ("add-ons", self.add_on.clone()),
@@ -142,7 +142,7 @@ impl Facts {
             "must_breach" => {
                 "MUST BREACH: no order of what is certified brings the account to maintenance margin; it may be called."
             }
-            _ => "OPEN: it depends on the order, or on which pending operations come to pass.",
+            _ => "OPEN: initial margin is not assured in every order, and no call is allowed.",
         }
     }
 }

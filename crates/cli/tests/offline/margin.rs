@@ -198,7 +198,7 @@ fn a_charge_for_each_lot_counts_among_the_add_ons() {
     desk.write("charged.toml", &charged, 0o644);
     let out = desk.run(&["margin", "explain", "charged.toml"]).out;
     assert!(
-        out.contains("add-ons                              25.00\n"),
+        out.contains("add-ons                            25.00\n"),
         "{out}"
     );
 }

@@ -57,7 +57,7 @@ pub struct DevnetArgs {
     /// made by hand under the first ones.
     #[arg(long, value_name = "N", conflicts_with_all = ["market", "markets"], value_parser = clap::value_parser!(u16).range(1..=i64::from(RulesNumber::NEWEST.0)))]
     rules: Option<u16>,
-    /// Only write keys, genesis and configurations into --data-dir; start nothing.
+    /// Only write keys, genesis and configurations into --data-dir; start no validator.
     #[arg(long, requires = "data_dir")]
     pub(crate) init_only: bool,
     /// Lay the network out for validators on these hosts, one on each: names or IP addresses, with commas between them. All
