@@ -402,12 +402,13 @@ fn an_absorption_does_not_squeeze_the_deficit_of_another_onto_its_last_lot() {
 
 #[test]
 fn accounts_of_one_lot_shield_nobody_from_an_absorption() {
-    for (rules, left) in [(RulesNumber::FIRST, 8_000 - 64), (RulesNumber::NEWEST, 0)] {
+    for (rules, left) in [(RulesNumber::FIRST, 8_032 - 64), (RulesNumber::NEWEST, 0)] {
         let mut bench = Bench::new();
         bench.market.set_rules(rules);
         bench.trade(MALLORY, ALICE, &[Bench::leg(PERPETUAL, 8_000, SPOT)]);
+        bench.trade(MALLORY, CAROL, &[Bench::leg(PERPETUAL, 32, SPOT)]);
         crash(&mut bench);
-        // Not even one who cannot pay.
+        // Not even Alice, who cannot pay for closing all that she has.
         take_gain(&mut bench);
         bench.price(1_455 * ONE);
         for number in 100..164 {
