@@ -50,7 +50,8 @@ impl Market {
     /// 3. What is left is the account's debt, for insurance to pay when it can.
     ///
     /// From rules 2 on insurance pays for the part of the positions that was closed. An account that keeps some stays insolvent, and is
-    /// absorbed further; made whole, it would keep what they gain and be paid again what they lose.
+    /// absorbed further; made whole, it would keep what they gain and be paid again what they lose. SE14 has the order in which others
+    /// are taken then.
     pub(super) fn absorb(
         &mut self,
         id: AccountId,
