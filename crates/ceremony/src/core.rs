@@ -352,5 +352,6 @@ fn show(shared: &Shared, record: &Record, entries: &mut Vec<Bytes>) {
             entries.push(message.to_bytes().into());
         }
         Record::Body(dealing) => keep(dealing),
+        Record::Unsaid(_) => {}
     }
 }

@@ -92,6 +92,13 @@ impl CeremonyNode {
         };
         let peer = TcpListener::bind(config.listen).await;
         let peer = peer.map_err(refused("members", &config.listen.into()))?;
+        if config.admin.is_exposed() {
+            tracing::warn!(
+                admin = %config.admin,
+                "whoever reaches the operator's listener can stop this member, and other machines may: give --admin a socket or a \
+                 loopback address"
+            );
+        }
         let admin = ClientListener::bind(&config.admin).await;
         let admin = admin.map_err(refused("the operator", &config.admin))?;
         let unknown = CeremonyError::system;

@@ -21,6 +21,8 @@ pub enum Record {
     Outgoing(Message),
     /// Another dealer's dealing, which was found valid: to be served to peers from then on.
     Body(SignedDealing),
+    /// The result, as a silent member would have announced it. It has no place in the outbox, whose positions peers have read before.
+    Unsaid(Message),
 }
 
 /// Everything the engine reacts to.
@@ -259,6 +261,10 @@ impl Encode for Record {
                 1u8.encode(out);
                 dealing.encode(out);
             }
+            Self::Unsaid(message) => {
+                2u8.encode(out);
+                message.encode(out);
+            }
         }
     }
 }
@@ -268,6 +274,7 @@ impl Decode for Record {
         Ok(match u8::decode(reader)? {
             0 => Self::Outgoing(Decode::decode(reader)?),
             1 => Self::Body(Decode::decode(reader)?),
+            2 => Self::Unsaid(Decode::decode(reader)?),
             found => {
                 let value = "ceremony record";
                 return Err(CodecError::Variant { value, found });

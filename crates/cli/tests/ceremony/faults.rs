@@ -104,6 +104,11 @@ fn a_member_that_lost_its_directory_keeps_silent_and_gets_its_share() {
     desk.start(3, &["--until", "done", "--recover"]);
     desk.done(3);
     require_one_key(&desk);
+    // From then on it needs nobody, not even to compute its share again.
+    (0..3).for_each(|member| desk.stop(member));
+    std::fs::remove_file(desk.path("m3/key/share.json")).unwrap();
+    desk.start(3, &["--until", "done"]);
+    desk.done(3);
     desk.ok(&["ceremony", "erase", "--dir", "m3/key"], &[]);
 }
 

@@ -4,7 +4,7 @@ use quorate_types::{Signature, TranscriptHash, ValidatorIndex};
 
 use super::{Engine, Role};
 use crate::completion::Own;
-use crate::io::{DealingName, Effect, Job, Outcome};
+use crate::io::{DealingName, Effect, Job, Outcome, Record};
 use crate::keys::Keys;
 use crate::member_set::MemberSet;
 use crate::message::{Message, MessageError};
@@ -152,13 +152,16 @@ impl Engine {
             certificate,
         };
         let hash = transcript.hash();
-        if self.role == Role::Member && !self.completed_before {
+        if !self.completed_before {
             let message = Message::Complete {
                 set: dealings.iter().map(|(dealer, _)| *dealer).collect(),
                 hashes: dealings.iter().map(|(_, hash)| *hash).collect(),
                 certificate,
             };
-            self.say(message, out);
+            match self.role {
+                Role::Member => self.say(message, out),
+                Role::Silent => out.push(Effect::Persist(Record::Unsaid(message))),
+            }
         }
         self.finished = true;
         out.push(Effect::Complete(Box::new(Outcome { transcript, hash })));

@@ -14,6 +14,7 @@ impl Engine {
                 self.outbox += 1;
                 self.recover_message(message);
             }
+            Record::Unsaid(message) => self.recover_message(message),
         }
     }
 

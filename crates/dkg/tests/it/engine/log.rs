@@ -32,7 +32,7 @@ impl Log {
 pub(crate) fn outgoing(records: &[Record]) -> impl Iterator<Item = &Message> {
     records.iter().filter_map(|record| match record {
         Record::Outgoing(message) => Some(message),
-        Record::Body(_) => None,
+        Record::Body(_) | Record::Unsaid(_) => None,
     })
 }
 

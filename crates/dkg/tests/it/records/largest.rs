@@ -182,6 +182,7 @@ fn the_largest_of_everything_is_read() {
     let source = &mut Source::new("largest", 0);
     for message in messages(source) {
         walk.read(&message);
+        walk.read(&Record::Unsaid(message.clone()));
         walk.read(&Record::Outgoing(message));
     }
     walk.read(&Record::Body(dealing()));
