@@ -388,7 +388,7 @@ impl Beacon {
                 }
                 let stays = |member: &&IdentityKey| *member != leaver && self.is_registered(member);
                 let leaves = members.clone().any(|member| member == leaver);
-                if leaves && state.stopped.is_none() && members.filter(stays).count() < needed {
+                if leaves && !state.is_lost() && members.filter(stays).count() < needed {
                     return Err(BeaconError::TooFewStay { shard, needed });
                 }
             }

@@ -10,6 +10,7 @@ use quorate_types::{
 use super::super::build::*;
 use super::super::fake::{Fake, group_key};
 use super::NONE;
+use super::validators::leaves;
 use super::walk::Walk;
 use crate::engine::{Beacon, BeaconError, Effect, Operation, Succession};
 
@@ -314,6 +315,21 @@ fn a_shard_that_comes_back_goes_on_by_itself() {
     turn(&mut walk, 5);
     assert_eq!(walk.beacon.committee(SHARD), Some(&next));
     assert_eq!(walk.beacon.stopped(SHARD), None);
+}
+
+#[test]
+fn a_shard_that_is_back_keeps_its_members() {
+    let mut walk = silent();
+    let sitting = walk.sitting(1);
+    let newest = walk.beacon.record().hash();
+    walk.take(anchor(naming(&sitting, 50, newest)));
+    assert!(walk.beacon.stopped(SHARD).unwrap().is_back);
+    let members = sitting.members();
+    let leaves = |walk: &Walk, at: usize| in_epoch(Epoch(2), leaves(walk, members[at].identity));
+    walk.take(leaves(&walk, 0));
+    let (shard, needed) = (SHARD, 3);
+    let too_few = BeaconError::TooFewStay { shard, needed };
+    assert_eq!(walk.refuse(leaves(&walk, 1)), too_few);
 }
 
 #[test]
