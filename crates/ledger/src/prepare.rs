@@ -24,6 +24,8 @@ pub struct PreparedBlock {
     block: BlockId,
     /// Which keys of other shards it was prepared with: the number of their changes.
     keys: u64,
+    /// Under which rules: they say what is a transaction.
+    rules: RulesNumber,
     pub(crate) payload: Payload,
 }
 
@@ -188,6 +190,7 @@ impl PreparedBlock {
             chain: rules.chain(),
             block: block.reference().id,
             keys: changes_of_peers(snapshot),
+            rules: snapshot.rules_number(),
             payload,
         }
     }
@@ -197,6 +200,7 @@ impl PreparedBlock {
         self.block == *block
             && self.chain == state.rules().chain()
             && self.keys == changes_of_peers(state)
+            && self.rules == state.rules_number()
     }
 
     /// The block.

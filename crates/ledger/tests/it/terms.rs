@@ -6,14 +6,16 @@ use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
 use quorate_crypto::ThresholdPublic;
 use quorate_crypto::dealer::{Dealt, deal};
-use quorate_ledger::{Execution, Ledger, MADE_UP};
+use quorate_ledger::{Execution, Ledger, MADE_UP, PreparedBlock};
 use quorate_types::{
-    AccountId, AccountLayout, Allocation, ChainId, CommitteeHash, Consent, Decode, Encode, Epoch,
-    Execution as Mode, Genesis, Height, NextCommittee, RejectCode, Round, RulesNumber, ShardId,
-    Signature, Sitting, StateKey, TermStart, ThresholdKey, ValidatorIndex,
+    AccountId, AccountLayout, Allocation, Body, ChainId, CommitteeHash, Consent, Decode, Encode,
+    Epoch, Execution as Mode, Genesis, Height, NextCommittee, RejectCode, Round, RulesNumber,
+    ShardId, Signature, Sitting, StateKey, TermStart, ThresholdKey, ValidatorIndex,
 };
 
-use crate::support::{FEE, GOLD, Person, block, codes, commit, genesis, transfer};
+use crate::support::{
+    FEE, GOLD, Person, block, codes, commit, genesis, next, transaction, transfer,
+};
 
 /// A chain whose committee has real keys.
 struct Chain {
@@ -335,6 +337,31 @@ fn a_turn_brings_later_rules_and_none_takes_them_back() {
             assert_eq!(two.snapshot.rules_number(), RulesNumber(2));
         }
     }
+}
+
+#[test]
+fn what_was_prepared_under_earlier_rules_is_prepared_again() {
+    let chain = Chain::new(Mode::Ledger, RulesNumber::FIRST);
+    let (alice, genesis) = (&chain.alice, &chain.genesis);
+    let mut ledger = Ledger::genesis(genesis).unwrap();
+    let before = ledger.snapshot();
+    chain.run(&mut ledger, &[with_rules(&chain, RulesNumber(2))]);
+    // To the first rules this is no transaction.
+    let body = Body::OpenAccount {
+        from: alice.id,
+        owner: Person::new(2).key,
+        sub: 0,
+        asset: GOLD,
+        amount: 5,
+    };
+    let commit = next(
+        &ledger,
+        genesis,
+        &[alice.sign(transaction(genesis, body, 0))],
+    );
+    let prepared = vec![PreparedBlock::new(&commit.blocks[0], &before)];
+    let execution = ledger.execute_prepared(&commit, prepared).unwrap();
+    assert_eq!(codes(&execution), [None]);
 }
 
 #[test]
