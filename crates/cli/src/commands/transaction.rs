@@ -303,10 +303,15 @@ pub(crate) async fn carry_out(
             arrived = destination.arrival(&client, trust.key.shard()) => arrived,
             reason = stop.asked() => Err(anyhow!("stopped ({reason})").into()),
         };
-        let unknown = format!("{paid}, do not send it again; whether it has arrived is not known");
+        let unknown = format!("{paid}; whether it has arrived is not known");
+        let advice = format!(
+            "Do not pay anew. This is the same payment, and only waits once more:\n  {}",
+            handed.repeat_command()
+        );
         let mut facts = handed.signed.facts(None);
         facts["certified"] = true.into();
-        let arrived = arrived.map_err(|failure| failure.context(unknown).with_facts(facts));
+        let arrived =
+            arrived.map_err(|failure| failure.context(unknown).advise(advice).with_facts(facts));
         shown.arrived = Some(arrived?);
     }
     print(&shown, json)?;

@@ -1,22 +1,26 @@
 //! Money between two shards, whoever is killed.
 
-use std::process::Output;
+use std::process::{Command, Output, Stdio};
 
 use quorate_files::config::Config;
 use serde_json::Value;
 
-use crate::committee::{finished, until};
+use crate::committee::{finished, quorate, until};
 use crate::pair::{ALL, FUNDS, Relay, Shard, start, start_apart, swap};
 
 /// Pays 1,000 atoms from shard 1 to shard 2, by way of one validator of the first, and waits until they are there.
 fn pay(one: &Shard, two: &Shard, by: usize) -> Output {
+    payment(one, two, by).output().unwrap()
+}
+
+fn payment(one: &Shard, two: &Shard, by: usize) -> Command {
     let (genesis, to) = (one.genesis_file(), two.account().to_string());
     let (key, passphrase) = (
         one.committee.path("accounts/0.json").display().to_string(),
         one.committee.path("passphrase").display().to_string(),
     );
     let (url, follow) = (one.committee.public(by), two.committee.public(3));
-    finished(&[
+    let mut command = quorate(&[
         "--json",
         "--endpoint",
         &url,
@@ -36,14 +40,16 @@ fn pay(one: &Shard, two: &Shard, by: usize) -> Output {
         "2",
         "--follow",
         &follow,
-    ])
+    ]);
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_relay_leaves_a_validator_that_hears_nobody() {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path();
-    let [mut one, two] = start_apart(root).await;
+    let [mut one, mut two] = start_apart(root).await;
     // It answers from what it has stored, and nobody's address is right any more, nor is its own.
     one.committee.reach(&[0], 200).await;
     one.committee.kill(0);
@@ -57,13 +63,30 @@ async fn a_relay_leaves_a_validator_that_hears_nobody() {
     one.committee.run(0);
     one.committee.reach(&[0], 1).await;
 
+    // Nobody carries yet, and whom the payer follows goes away.
+    let paying = payment(&one, &two, 1).spawn().unwrap();
+    let left = (FUNDS - 1000 - 1).to_string();
+    let is_paid = async || one.shown()["free"][0]["atoms"] == left;
+    until("the payment", || one.committee.log(1), is_paid).await;
+    two.committee.kill(3);
+    let failed = paying.wait_with_output().unwrap();
+    let story = String::from_utf8_lossy(&failed.stderr);
+    assert_eq!(failed.status.code(), Some(4), "{story}");
+    assert!(story.contains("--sequence 0"), "{story}");
+    let failed: Value = serde_json::from_slice(&failed.stdout).unwrap();
+    assert_eq!(failed["error"]["certified"], true);
+    two.committee.run(3);
+    two.committee.reach(&[3], 1).await;
+
     // The relay is told of it first.
     let _relay = Relay::start([&one, &two], root.join("relay.txt"));
-    let paid = pay(&one, &two, 1);
+    let mut again = payment(&one, &two, 1);
+    let paid = again.args(["--sequence", "0"]).output().unwrap();
     let story = String::from_utf8_lossy(&paid.stderr);
     assert!(paid.status.success(), "{story}");
     let paid: Value = serde_json::from_slice(&paid.stdout).unwrap();
     assert_eq!(paid["arrived"]["free"], (FUNDS + 1000).to_string());
+    assert_eq!(one.shown()["free"][0]["atoms"], left);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -240,7 +240,7 @@ impl Handed<'_> {
     }
 
     /// The command that is running, with the number that makes it the same transaction.
-    fn repeat_command(&self) -> String {
+    pub(super) fn repeat_command(&self) -> String {
         let mut words: Vec<_> = std::env::args_os().skip(1).collect();
         if self.signing.sequence.is_none() {
             let sequence = self.signed.sequence.to_string();
