@@ -100,6 +100,7 @@ fn failed(error: DatabaseError) -> Failure {
         DatabaseError::Busy { .. } => Kind::Busy,
         DatabaseError::Fault(_) | DatabaseError::File { .. } => Kind::Unverified,
         DatabaseError::Missing { .. }
+        | DatabaseError::NoLog { .. }
         | DatabaseError::NotEmpty { .. }
         | DatabaseError::Store(_)
         | DatabaseError::NothingCertified

@@ -122,6 +122,9 @@ async fn a_directory_is_checked_written_out_and_read_in() {
     let (code, _, story) = db(&["import", "--config", &config, &file]);
     assert_eq!(code, Some(0), "{story}");
     require_imported(&config, &file);
+    let (code, _, story) = db(&["prune", "--config", &config]);
+    assert_eq!(code, Some(3), "{story}");
+    assert!(story.contains("as after an import"), "{story}");
     // It has run with its share before: that its log is gone is known still.
     let (code, story) = {
         let output = finished(&["run", "--config", &config]);

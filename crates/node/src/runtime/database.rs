@@ -72,6 +72,12 @@ pub enum DatabaseError {
         /// The directory.
         path: PathBuf,
     },
+    /// There are tables, and no log.
+    #[error("{}: there is no log, as after an import; nothing is pruned before the validator has run on these tables", path.display())]
+    NoLog {
+        /// Where it would be.
+        path: PathBuf,
+    },
     /// There is no validator's data in the directory.
     #[error("{}: no validator's data is here", path.display())]
     Missing {

@@ -46,6 +46,10 @@ pub fn prune(
     directory.require_data()?;
     let log_directory = directory.path.join(store::LOG_DIRECTORY);
     let tables_file = directory.path.join(store::TABLES_FILE);
+    if !log_directory.exists() {
+        let path = log_directory;
+        return Err(DatabaseError::NoLog { path });
+    }
     let before = (bytes_in(&log_directory)?, bytes_of(&tables_file)?);
     if before.0 == 0 {
         // Opening the store would begin a log, and a start would take it for the one that is lost.
