@@ -170,7 +170,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
-              summary: a is about to turn clients away
+              summary: a turns clients away, or is about to
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratepoolfull
 
   - name: the disk is slow, and full within a day
@@ -179,7 +179,7 @@ tests:
       - { series: 'quorate_log_sync_seconds_bucket{instance="a", le="0.1"}', values: "0+90x60" }
       - { series: 'quorate_log_sync_seconds_bucket{instance="a", le="0.2"}', values: "0+100x60" }
       - { series: 'quorate_log_sync_seconds_bucket{instance="a", le="+Inf"}', values: "0+100x60" }
-      - { series: 'quorate_disk_free_bytes{instance="a"}', values: "10000000-10000x60" }
+      - { series: 'quorate_disk_free_bytes{instance="a"}', values: "10000000000-10000000x60" }
     alert_rule_test:
       - alertname: QuorateSlowDisk
         eval_time: 20m
@@ -193,8 +193,32 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
-              summary: a's disk is full within a day
+              summary: a's disk is nearly full, or will be within a day
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratediskfull
+
+  - name: the disk stays full, and clients are refused though the pool has room
+    interval: 15s
+    input_series:
+      - { series: 'quorate_disk_free_bytes{instance="a"}', values: "4096x200" }
+      - { series: 'quorate_submissions_refused_total{instance="a", reason="PoolFull"}', values: "0+30x200" }
+      # A single refusal, and others that are the clients' own fault.
+      - { series: 'quorate_submissions_refused_total{instance="b", reason="PoolFull"}', values: "0x5 1x195" }
+      - { series: 'quorate_submissions_refused_total{instance="b", reason="BadSequence"}', values: "0+30x200" }
+    alert_rule_test:
+      - alertname: QuorateDiskFull
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: a's disk is nearly full, or will be within a day
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratediskfull
+      - alertname: QuoratePoolFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: a turns clients away, or is about to
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratepoolfull
 
   - name: one of two other shards acknowledges nothing any more
     interval: 30s

@@ -87,23 +87,24 @@ groups:
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateslowdisk
 
       - alert: QuorateDiskFull
-        expr: predict_linear(quorate_disk_free_bytes[6h], 86400) < 0
+        expr: predict_linear(quorate_disk_free_bytes[6h], 86400) < 0 or quorate_disk_free_bytes < 2 ^ 30
         for: 30m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}'s disk is full within a day"
+          summary: "{{ $labels.instance }}'s disk is nearly full, or will be within a day"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratediskfull
 
       - alert: QuoratePoolFull
         expr: >
           quorate_pool_bytes / quorate_pool_limit_bytes > 0.8
           or quorate_pool_transactions / quorate_pool_limit_transactions > 0.8
+          or sum without (reason) (rate(quorate_submissions_refused_total{reason="PoolFull"}[1m])) > 0.1
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} is about to turn clients away"
+          summary: "{{ $labels.instance }} turns clients away, or is about to"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratepoolfull
 
       # Shards acknowledge within seconds, whoever of their members carries.

@@ -18,6 +18,7 @@ passphraseSecret: ""
 options: []
 
 storage:
+  # Certificates are never pruned: 0.4 GB a day at ten heights a second.
   size: 100Gi
   # Without it: the cluster's default class. Its driver must know ReadWriteOncePod.
   className: ""
