@@ -60,6 +60,15 @@ pub fn find(config: &Config) -> Option<(PathBuf, bool)> {
     (*found != config.share_keystore).then(|| (found.clone(), own.is_some()))
 }
 
+/// Whether the committee that sits has this validator, and its share is in none of the places that [`find`] knows.
+#[must_use]
+#[inline]
+pub fn lacks(config: &Config) -> bool {
+    let found = find(config).map(|(path, _)| path);
+    let found = found.as_ref().unwrap_or(&config.share_keystore);
+    sitting(config).is_some_and(|wanted| opens(found) != Some(wanted))
+}
+
 /// Whether there is no share at all: none was ever made, or it is erased.
 #[must_use]
 #[inline]

@@ -25,7 +25,7 @@ const LOST: &str = "lost";
 /// What it says once the validator goes on with another share, or not at all.
 const OVER: &[u8] =
     b"A validator has run with this share, in a term that is over: the share can be erased.\n";
-/// File in the data directory with the path of the share's key store.
+/// File in the data directory with the path of the share's key store. It is relative for one in that directory, which may be copied.
 const SHARE: &str = "share";
 
 /// A validator, and the committee that sits as far as it knows. It need not be a member.
@@ -144,6 +144,9 @@ pub(crate) fn mark(config: &Config, runner: Runner<'_>) -> Result<(), StartedErr
     let text = format!("{TEXT}{EPOCH}{epoch}\n{VALIDATOR}{}\n", runner.name());
     write_changed(&mark_of(&config.share_keystore), text.as_bytes())?;
     if let Ok(share) = std::fs::canonicalize(&config.share_keystore) {
+        let data_dir = std::fs::canonicalize(&config.data_dir).ok();
+        let inside = data_dir.and_then(|data_dir| share.strip_prefix(data_dir).ok());
+        let share = inside.unwrap_or(&share);
         write_changed(&config.data_dir.join(SHARE), share.as_os_str().as_bytes())?;
     }
     Ok(())
@@ -165,8 +168,14 @@ pub(crate) fn release(share: &Path, runner: Runner<'_>) {
 #[inline]
 pub fn needed(share: &Path) -> Option<PathBuf> {
     let mark = mark_of(share);
-    let over = std::fs::read(&mark).is_ok_and(|text| text == OVER);
-    (mark.exists() && !over).then_some(mark)
+    (mark.exists() && !is_released(share)).then_some(mark)
+}
+
+/// Whether a validator has run with a share, and has gone on without it.
+#[must_use]
+#[inline]
+pub fn is_released(share: &Path) -> bool {
+    std::fs::read(mark_of(share)).is_ok_and(|text| text == OVER)
 }
 
 /// Removes the mark of a share that is no more.
@@ -201,7 +210,7 @@ fn epoch_in(mark: &str) -> Option<Epoch> {
 #[inline]
 pub(crate) fn last_share(data_dir: &Path) -> Option<PathBuf> {
     let path = std::fs::read(data_dir.join(SHARE)).ok()?;
-    Some(PathBuf::from(OsStr::from_bytes(&path)))
+    Some(data_dir.join(OsStr::from_bytes(&path)))
 }
 
 #[inline]

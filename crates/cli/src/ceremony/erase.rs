@@ -1,7 +1,7 @@
 //! `quorate ceremony erase` and `reshare erase`: secrets that must go are destroyed by way of their sealing keys.
 
 use std::ffi::OsStr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::directory::Directory;
@@ -26,7 +26,10 @@ struct Shown {
 const NO_SHARE: &str = "the share's sealing key is gone, and only the encryption key brings the share back (`ceremony recover`). If a \
                         resharing has replaced it, give that one's transcript with --transcript";
 
-/// Destroys the encryption key of a ceremony, after the share that it gave was opened and compared, or was handed over and is erased.
+/// What to do when the encryption key is not found.
+const MOVED: &str = "the directory names its key stores by their places: after a move, `ceremony join` or `reshare ready` again";
+
+/// Destroys the encryption key of a ceremony, after the share that it gave was opened and compared, or has served and is erased.
 pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     let directory = Directory::open(&args.dir).or_fail(Kind::File)?;
     let given = args.transcript.clone();
@@ -40,7 +43,10 @@ pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     }
     let checked = transcript::read_verified(&file)?;
     let (share, found) = (directory.share(), &checked.transcript);
+    let is_own = found.definition == *directory.ceremony.definition();
     let is_safe = match is_erased(&share) {
+        // A committee that changes by itself leaves no transcript.
+        true if is_own && started::is_released(&share) => require_gave(&directory, found),
         true => require_handed_over(&share, found, &file)
             .context(NO_SHARE)
             .and_then(|member| require_spent_key(&directory, member, found))
@@ -48,7 +54,28 @@ pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
         false => require_safe_share(args, &directory, found),
     };
     is_safe.context("nothing was erased").or_fail(Kind::File)?;
-    erase(&directory.member.encryption_keystore, json)
+    erase(&directory.member.encryption_keystore, json)?;
+    if let Some(copy) = copy_of_key(&directory) {
+        tell!(
+            "warning: {} is a copy of it that still opens. Destroy its sealing key too, the `*.sealing` beside it",
+            copy.display()
+        );
+    }
+    Ok(())
+}
+
+/// A copy of a member's folder names the original's encryption key, and has its own at the same place beside the directory.
+fn copy_of_key(directory: &Directory) -> Option<PathBuf> {
+    let key = &directory.member.encryption_keystore;
+    let (bytes, here) = (
+        std::fs::read(key).ok()?,
+        directory.path.canonicalize().ok()?,
+    );
+    let ends = key
+        .ancestors()
+        .filter_map(|above| key.strip_prefix(above).ok());
+    let mut places = ends.filter_map(|end| here.parent()?.join(end).canonicalize().ok());
+    places.find(|place| std::fs::read(place).is_ok_and(|found| found == bytes) && !is_erased(place))
 }
 
 /// Requires that the key store which a directory names still has this member's key of its ceremony, and that a later one has no use for it.
@@ -58,7 +85,7 @@ fn require_spent_key(
     later: &Transcript,
 ) -> anyhow::Result<()> {
     let path = &directory.member.encryption_keystore;
-    let key = keys::encryption_public(path)?;
+    let key = keys::encryption_public(path).context(MOVED)?;
     let own = directory.ceremony.definition().members.get(member);
     ensure!(
         own.is_some_and(|own| own.encryption_key == key),
@@ -83,12 +110,7 @@ fn require_safe_share(
         found.definition == *directory.ceremony.definition(),
         "the transcript is that of another ceremony"
     );
-    let public = keys::encryption_public(&directory.member.encryption_keystore).context(
-        "the directory names its key stores by their places: after a move, `ceremony join` again",
-    )?;
-    let mut members = found.definition.members.iter();
-    let me = members.position(|member| member.encryption_key == public);
-    let me = me.context("the encryption key is no member's")?;
+    let me = member_in(found, directory)?;
     let member = &directory.member;
     let beside = member.identity_keystore.as_ref();
     let beside = beside.unwrap_or(&member.encryption_keystore);
@@ -98,6 +120,26 @@ fn require_safe_share(
     let wanted = found.keys.shares.get(me);
     let wanted = wanted.context("the transcript has no key of this member")?;
     keys::require_share(opened.public_key(), *wanted, &share)
+}
+
+/// Requires that the encryption key which a directory names is the one that gave its share, which need not open.
+fn require_gave(directory: &Directory, found: &Transcript) -> anyhow::Result<()> {
+    let wanted = found.keys.shares.get(member_in(found, directory)?);
+    let share = Keystore::inspect(&directory.share())?.public();
+    ensure!(
+        wanted.is_some_and(|wanted| share == PublicKey::Share(*wanted)),
+        "{} is not the key that gave this share",
+        directory.member.encryption_keystore.display()
+    );
+    Ok(())
+}
+
+/// Which member of a ceremony has the encryption key that a directory names.
+fn member_in(found: &Transcript, directory: &Directory) -> anyhow::Result<usize> {
+    let public = keys::encryption_public(&directory.member.encryption_keystore).context(MOVED)?;
+    let mut members = found.definition.members.iter();
+    let me = members.position(|member| member.encryption_key == public);
+    me.context("the encryption key is no member's")
 }
 
 /// Destroys an old share, after the certificate of the hand-over was verified.
@@ -115,12 +157,16 @@ pub(crate) fn old_share(args: &EraseOldArgs, json: bool) -> Result<(), Failure> 
 
 /// A share is not gone while the key is there that it was encrypted to.
 fn warn_of_encryption_key(share: &Path, transcript: &Path) {
-    let dir = share.parent().filter(|dir| !dir.as_os_str().is_empty());
-    let Ok(directory) = Directory::open(dir.unwrap_or(Path::new("."))) else {
+    let Some(directory) = Directory::around(share) else {
         return;
     };
     let key = &directory.member.encryption_keystore;
-    if directory.enrolment().is_ok() && !is_erased(key) {
+    if !key.exists() {
+        tell!(
+            "warning: there is no {}. If it has moved and is not erased, it still gives this share back",
+            key.display()
+        );
+    } else if directory.enrolment().is_ok() && !is_erased(key) {
         let words = ["ceremony", "erase", "--dir"].map(OsStr::new);
         let files = [
             directory.path.as_os_str(),

@@ -1,6 +1,7 @@
 //! `quorate ceremony recover`.
 
 use anyhow::{Context, anyhow};
+use quorate_ceremony::{SHARE_FILE, TRANSCRIPT_FILE};
 use quorate_console::ceremony::{directory, transcript};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
@@ -50,8 +51,22 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
     if !args.out.exists() {
         directory::make(&args.out).or_fail(Kind::File)?;
     }
-    let file = args.out.join("share.json");
-    keys::seal_share(&share, &file, &passphrase, args.scrypt.cost()).or_fail(Kind::File)?;
+    let file = args.out.join(SHARE_FILE);
+    let is_taken = file.exists();
+    let sealed = keys::seal_share(&share, &file, &passphrase, args.scrypt.cost());
+    sealed.or_fail(Kind::File).map_err(|failure| {
+        let advice = format!("Move {} away, or give another --out.", file.display());
+        if is_taken {
+            failure.advise(advice)
+        } else {
+            failure
+        }
+    })?;
+    // Commands that take the directory look for it there.
+    let copy = args.out.join(TRANSCRIPT_FILE);
+    if !copy.exists() {
+        transcript::write(found, &copy).or_fail(Kind::File)?;
+    }
     let shown = Shown {
         share_keystore: file.display().to_string(),
         member: me.0,

@@ -29,16 +29,23 @@ struct Report {
 
 pub(crate) async fn run(args: DoctorArgs, json: bool) -> Result<(), Failure> {
     let mut config = Config::read(&args.config).or_fail(Kind::File)?;
+    let shares = [
+        Some(&config.share_keystore),
+        config.next_share_keystore.as_ref(),
+    ];
+    let shares = shares.into_iter().flatten();
+    let not_gone: Vec<_> = shares.filter_map(|share| files::not_gone(share)).collect();
     if let Some((share, _)) = share::find(&config) {
         config.share_keystore = share;
     }
     let mut found = Vec::new();
     let known = files::look(&config, &mut found);
+    found.extend(not_gone);
     if let Some((_, committee)) = &known.chain {
         complete_peers(&mut config, committee);
     }
-    let runs = listeners::look(&config, &known, &mut found).await;
-    peers::look(&config, &known, runs, &mut found).await;
+    let process = listeners::look(&config, &known, &mut found).await;
+    peers::look(&config, &known, process, &mut found).await;
     enrolling::look(&config, &known, &mut found).await;
     shards::look(&config, &known, &mut found).await;
     found.extend(disk::look(&config));

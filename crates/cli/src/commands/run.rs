@@ -12,7 +12,7 @@ use quorate_node::{Node, NodeError, StartOptions};
 use quorate_types::{Epoch, Round};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
-use tracing::info;
+use tracing::{error, info};
 
 use crate::args::RunArgs;
 use crate::log;
@@ -65,7 +65,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
             End::TermOver { epoch, made } => {
                 info!(%epoch, "another committee goes on");
                 // New members' addresses may stand there by now, and the next share.
-                let next = Config::read(&args.config).or_fail(Kind::File)?;
+                let next = read_again(&args, &written)?;
                 let share = std::mem::replace(&mut config, share::locate(next.clone()));
                 if next.next_share_keystore != written.next_share_keystore
                     || config.share_keystore != share.share_keystore
@@ -77,7 +77,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
             }
             // What is known of the disk is as true for the committee that sits.
             End::TooLate => {
-                written = Config::read(&args.config).or_fail(Kind::File)?;
+                written = read_again(&args, &written)?;
                 config = share::locate(written.clone());
                 secrets = with_shares(secrets, &config, how.waits())?;
                 how.join = false;
@@ -100,6 +100,18 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
                 return Err(Failure::new(kind, error));
             }
         }
+    }
+}
+
+/// The configuration as it stands now. Turns come while nobody watches, so a slip in the file ends only a validator whose next share
+/// may be named there.
+fn read_again(args: &RunArgs, known: &Config) -> Result<Config, Failure> {
+    match Config::read(&args.config) {
+        Err(error) if !share::lacks(known) => {
+            error!(%error, "the configuration is refused: going on with the one before. Mend it, or the next start fails");
+            Ok(known.clone())
+        }
+        read => read.or_fail(Kind::File),
     }
 }
 

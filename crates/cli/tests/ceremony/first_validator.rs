@@ -138,6 +138,9 @@ impl Town {
         self.run(1, "quorate epoch next");
         for person in 0..3 {
             if person == 2 {
+                // Without Bo the next committee has no quorum, and he has made a slip.
+                let file = self.home(1).join("validator.toml");
+                std::fs::write(&file, format!("slip = 1\n{}", read(&file))).unwrap();
                 self.until_logged(EVE, "enrolled for the next committee");
                 self.running[EVE].kill().unwrap();
                 self.running[EVE].wait().unwrap();
@@ -148,6 +151,7 @@ impl Town {
         }
         self.until_logged(3, "not in the committee any more");
         assert!(self.running[3].wait().unwrap().success());
+        self.until_logged(1, "going on with the one before");
         self.running[EVE] = self.start(EVE, start, "validator.log");
     }
 
@@ -269,6 +273,25 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
             "{said}"
         );
     }
+    // The turn has erased their first shares, which the ceremony's keys would give back.
+    let erase = "quorate ceremony erase --dir key";
+    let warns = || {
+        town.start(0, "quorate doctor", "log").wait().unwrap();
+        read(&town.home(0).join("log")).contains("gives it back")
+    };
+    assert!(warns());
+    let key_of = |person| town.home(person).join("encryption.json");
+    let own = read(&key_of(0));
+    std::fs::write(key_of(0), read(&key_of(2))).unwrap();
+    assert_eq!(town.start(0, erase, "log").wait().unwrap().code(), Some(3));
+    assert!(read(&town.home(0).join("log")).contains("not the key that gave"));
+    std::fs::write(key_of(0), own).unwrap();
+    for person in [0, 3] {
+        town.run(person, erase);
+        let said = read(&town.home(person).join("log"));
+        assert!(said.contains("is destroyed"), "{said}");
+    }
+    assert!(!warns());
     // Without a share Di still tells who sits, as whoever leaves does.
     town.running[3] = town.start(3, start, "validator.log");
     town.until_logged(3, "not in the committee any more");

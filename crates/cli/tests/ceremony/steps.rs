@@ -82,11 +82,35 @@ fn the_share_comes_back_until_its_key_is_erased(desk: &Desk, member: usize, tran
     let original = public_key(desk, &format!("m{member}/key/share.json"));
     assert_eq!(recovered["share_key"], original);
     assert_eq!(public_key(desk, &format!("{folder}/share.json")), original);
+    let bytes = |path: &str| std::fs::read(desk.path(path)).unwrap();
+    assert!(bytes(&format!("{folder}/transcript.bin")) == bytes(transcript));
+    desk.write(&format!("{folder}/share.json"), b"{", 0o600);
+    let again = ["ceremony", "recover", "--transcript", transcript];
+    let places = ["--encryption-keystore", &keystore, "--out", &folder];
+    let damaged = desk.run_cheaply(&[&again[..], &places].concat());
+    damaged.fails(3, &["share.json away"]);
 
     let dir = format!("m{member}/key");
     let erase = ["ceremony", "erase", "--json", "--dir", &dir];
-    assert_eq!(desk.run(&erase).json()["already"], false);
-    assert_eq!(desk.run(&erase).json()["already"], true);
+    let copy = format!("copy-{member}");
+    let mut copying = std::process::Command::new("cp");
+    let from = desk.path(&format!("m{member}"));
+    let copied = copying.arg("-a").args([from, desk.path(&copy)]).status();
+    assert!(copied.unwrap().success());
+    let first = desk.run(&erase);
+    assert_eq!(first.json()["already"], false);
+    assert!(!first.err.contains("warning"), "{}", first.err);
+    // A copy of the member's folder names the same key store, and has one of its own.
+    let second = desk.run(&[
+        "ceremony",
+        "erase",
+        "--json",
+        "--dir",
+        &format!("{copy}/key"),
+    ]);
+    assert_eq!(second.json()["already"], true);
+    let survives = format!("{copy}/encryption.json is a copy");
+    assert!(second.err.contains(&survives), "{}", second.err);
     let folder = format!("late-{member}");
     recover(&folder).fails(3, &["encryption.json", "sealed by"]);
     assert!(desk.names(&folder).is_empty());

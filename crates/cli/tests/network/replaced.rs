@@ -2,7 +2,7 @@
 
 use std::process::Stdio;
 
-use crate::committee::{Committee, ended, quorate, until};
+use crate::committee::{Committee, ended, finished, quorate, until};
 use crate::handover::{identity, newcomer, run};
 use crate::reseat::epoch;
 
@@ -60,6 +60,18 @@ async fn a_validator_that_was_off_for_three_terms_is_told_that_it_was_replaced()
     assert!(story.contains(told), "{story}");
     // It has not seen how the committee changed, and so erases nothing.
     assert!(story.contains("the old share still opens"), "{story}");
+
+    // One that stands by instead is no second process to its doctor, and no fault to that of a member.
+    committee.run_with(OFF, &["--stand-by"]);
+    let doctor = |index| {
+        let config = committee.config(index).display().to_string();
+        String::from_utf8(finished(&["doctor", "--config", &config]).stdout).unwrap()
+    };
+    let stands_by = async || doctor(OFF).contains("the validator stands by");
+    until("standing by", || committee.log(OFF), stands_by).await;
+    let (own, members) = (doctor(OFF), doctor(0));
+    assert!(!own.contains("end one of them"), "{own}");
+    assert!(members.contains("epoch 3, and answers at"), "{members}");
     joined.kill().unwrap();
     joined.wait().unwrap();
 }

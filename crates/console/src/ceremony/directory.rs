@@ -113,6 +113,12 @@ impl Directory {
         me.context("the encryption key is no member's any more: join again")
     }
 
+    /// The directory that a share lies in, if that is one.
+    pub fn around(share: &Path) -> Option<Self> {
+        let path = share.parent().filter(|path| !path.as_os_str().is_empty());
+        Self::open(path.unwrap_or(Path::new("."))).ok()
+    }
+
     /// Where the share is, once the member is complete.
     pub fn share(&self) -> PathBuf {
         self.path.join(SHARE_FILE)

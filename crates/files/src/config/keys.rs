@@ -24,7 +24,7 @@ const fn key(name: &'static str, about: &'static str) -> Key {
 pub const KEYS: &[Key] = &[
     key(
         "data_dir",
-        "log, tables, evidence: made at the first start, never restored from a backup",
+        "log, tables, evidence, and after a change of the committee the only share: never empty it. A restored log needs `--lost-disk`",
     ),
     key(
         "genesis",

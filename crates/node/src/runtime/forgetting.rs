@@ -11,7 +11,7 @@ use quorate_types::{EncryptionKey, IdentityKey, ThresholdKey};
 use super::addresses::came_by_itself;
 use super::error::NodeError;
 use crate::kept::{self, Kept};
-use crate::started::Runner;
+use crate::started::{self, Runner};
 
 /// Refuses an identity beside the keys of another one. It would be taken for a member that has left, and destroy them.
 #[inline]
@@ -77,6 +77,9 @@ pub(super) fn forget_old_shares(
     // What opened those is of no more use either.
     kept.forget_encryption(&openers, runner.committee.epoch())?;
     let Ok(named) = config.read_again() else {
+        tracing::warn!(
+            "the configuration is refused: an old share that it names is not erased before it is mended"
+        );
         return Ok(());
     };
     let by_itself = came_by_itself(&config.data_dir, runner.committee);
@@ -93,13 +96,39 @@ pub(super) fn forget_old_shares(
         if by_itself {
             erase(&path)?;
         } else {
-            tracing::warn!(
-                share = %path.display(),
-                "the old share still opens: once the next committee runs, destroy its sealing key, the `*.sealing` beside it"
-            );
+            warn_of_old(&path);
         }
     }
     Ok(())
+}
+
+/// Lets operators erase the share that the validator last ran with, if it goes on with another one. After two turns by hand the
+/// configuration need not name that any more.
+#[inline]
+pub(super) fn release_last(config: &Config, runner: Runner<'_>) {
+    let Some(last) = started::last_share(&config.data_dir) else {
+        return;
+    };
+    let key = kept::opens(&last);
+    let is_another = key.is_some() && key != kept::opens(&config.share_keystore);
+    if !is_another || !runner.has_spent(&last) || last.starts_with(&config.data_dir) {
+        return;
+    }
+    started::release(&last, runner);
+    let is_last = |path: &Path| path.canonicalize().is_ok_and(|path| path == last);
+    let is_named = config.read_again().is_ok_and(|named| {
+        is_last(&named.share_keystore) || named.next_share_keystore.as_deref().is_some_and(is_last)
+    });
+    if !is_named {
+        warn_of_old(&last);
+    }
+}
+
+fn warn_of_old(share: &Path) {
+    tracing::warn!(
+        share = %share.display(),
+        "the old share still opens: once the next committee runs, destroy its sealing key, the `*.sealing` beside it"
+    );
 }
 
 /// Erases a share that an operator has made, if it is of a kind that can be.

@@ -88,13 +88,35 @@ fn a_share_is_needed_until_its_term_is_over() {
         needed(share).is_some(),
         "only its own validator gives it up, and only later"
     );
-    let last = last_share(&config.data_dir).unwrap();
-    assert_eq!(last, share.canonicalize().unwrap());
+    assert_eq!(last_share(&config.data_dir).as_ref(), Some(share));
     release(share, ada(&committee(4)));
     assert_eq!(needed(share), None);
     assert!(has_run(&config, Epoch(3)));
     mark(&config, ada(&committee(4))).unwrap();
     assert!(needed(share).is_some(), "it runs again");
+}
+
+#[test]
+fn a_share_in_the_data_directory_moves_with_it_and_one_outside_stays() {
+    let directory = tempfile::tempdir().unwrap();
+    let root = directory.path().canonicalize().unwrap();
+    let (data_dir, moved) = (root.join("data"), root.join("moved"));
+    for (share, then) in [
+        (data_dir.join("own.json"), moved.join("own.json")),
+        (root.join("share.json"), root.join("share.json")),
+    ] {
+        std::fs::create_dir(&data_dir).unwrap();
+        std::fs::write(&share, "a key store").unwrap();
+        let config = Config {
+            data_dir: data_dir.clone(),
+            share_keystore: share,
+            ..Config::default()
+        };
+        mark(&config, ada(&committee(0))).unwrap();
+        std::fs::rename(&data_dir, &moved).unwrap();
+        assert_eq!(last_share(&moved), Some(then));
+        std::fs::remove_dir_all(&moved).unwrap();
+    }
 }
 
 /// One share may serve for several terms, and a validator without its store begins in the first.

@@ -30,6 +30,9 @@ pub(crate) struct Written {
     name: String,
     /// Where the others reach this validator.
     address: String,
+    /// Whether its share is of a resharing, whose committee may not sit yet.
+    #[serde(skip)]
+    stands_by: bool,
 }
 
 /// Writes the configuration of a member that has its share, and the genesis file if that is not there.
@@ -76,6 +79,7 @@ pub(crate) fn write(args: &ConfigNewArgs) -> Result<Written, Failure> {
         chain_id: genesis.chain_id().to_hex(),
         name: me.name.clone(),
         address: me.address.clone(),
+        stands_by: directory.ceremony.is_reshare(),
     })
 }
 
@@ -141,7 +145,8 @@ impl Written {
                 format!("{}, reached at {}", self.name, self.address),
             ),
         ]);
-        let run = shell::command(["run", "--config", &self.config]);
+        let flag = self.stands_by.then_some("--stand-by");
+        let run = shell::command(["run", "--config", &self.config].into_iter().chain(flag));
         text.push_str(&format!("Start it:\n  {run}\n"));
         text
     }

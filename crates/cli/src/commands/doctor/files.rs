@@ -2,11 +2,13 @@
 
 use std::path::Path;
 
+use quorate_console::ceremony::directory::Directory;
+use quorate_console::shell;
 use quorate_crypto::IdentitySecret;
 use quorate_files::config::Config;
 use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, PublicKey};
 use quorate_files::{genesis_file, seat};
-use quorate_node::{share, sitting};
+use quorate_node::{share, sitting, started};
 use quorate_types::{Committee, Genesis, IdentityKey, ValidatorIndex};
 
 use super::finding::Finding;
@@ -86,7 +88,7 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
                 );
                 found.push(Finding::warn("committee", says));
             } else {
-                outside(config, committee, &identity, awaits_share, found);
+                outside(config, (genesis, committee), &identity, awaits_share, found);
             }
             return known;
         };
@@ -100,6 +102,20 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
         }
     }
     known
+}
+
+/// Warns of a share that has served and is erased, while the key that it was encrypted to still opens.
+pub(super) fn not_gone(share: &Path) -> Option<Finding> {
+    let is_erased = |path: &Path| Keystore::inspect(path).is_ok_and(|it| it.is_erased(path));
+    let directory = Directory::around(share)?;
+    let key = &directory.member.encryption_keystore;
+    let is_spent = is_erased(share) && started::is_released(share);
+    (is_spent && directory.enrolment().is_ok() && !is_erased(key)).then(|| {
+        let dir = directory.path.display().to_string();
+        let erase = shell::command(["ceremony", "erase", "--dir", &dir]);
+        let says = format!("{} gives it back: {erase}", key.display());
+        Finding::warn("old share", says)
+    })
 }
 
 /// Whether there is no share, and somewhere to enrol for one.
@@ -192,7 +208,7 @@ impl Stores {
 /// The committee that sits does without this validator.
 fn outside(
     config: &Config,
-    committee: &Committee,
+    (genesis, committee): (&Genesis, &Committee),
     identity: &IdentityKey,
     awaits_share: bool,
     found: &mut Vec<Finding>,
@@ -207,8 +223,12 @@ fn outside(
         .flatten()
         .any(|share| seat::is_taken(share));
     found.push(if comes || awaits_share {
+        let when = match genesis.is_drawn() {
+            true => "when the beacon draws it; `quorate validator list` shows whether it is registered",
+            false => "in the next one that names it",
+        };
         let says = format!(
-            "not in the committee of epoch {epoch} yet: if it runs with --stand-by, it takes its seat in the next one"
+            "not in the committee of epoch {epoch} yet: if it runs with --stand-by, it takes its seat {when}"
         );
         Finding::warn("committee", says)
     } else {

@@ -19,8 +19,16 @@ use super::finding::Finding;
 /// How long whoever has the operator's address may take to say who it is.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Answers whether the validator runs.
-pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding>) -> bool {
+/// What the validator's own process does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Process {
+    Absent,
+    /// It has no seat. If it had one before, it tells peers who sits.
+    StandsBy,
+    Runs,
+}
+
+pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding>) -> Process {
     let before = found.len();
     let directory = config.data_dir.display();
     let busy = match database::in_use(&config.data_dir) {
@@ -74,6 +82,11 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         true => story(config, known, does).await,
         false => None,
     };
+    let process = match (runs, &story) {
+        (true, _) => Process::Runs,
+        (false, Some(_)) => Process::StandsBy,
+        (false, None) => Process::Absent,
+    };
     if story.is_some() {
         // What it listens on meanwhile.
         taken.retain(|(name, _)| !["admin", "metrics", "peer"].contains(name));
@@ -95,7 +108,7 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         };
         found.push(Finding::ok("listeners", says));
     }
-    runs
+    process
 }
 
 /// How this validator says that it stands, if it has no status for this reason.

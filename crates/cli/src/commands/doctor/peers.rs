@@ -21,6 +21,7 @@ use tonic::Status;
 
 use super::files::Known;
 use super::finding::Finding;
+use super::listeners::Process;
 use super::machine;
 
 /// How long a peer may take to answer.
@@ -51,8 +52,13 @@ struct Visitor {
     hello: HelloRequest,
 }
 
-/// Looks at all peers. `runs` says whether this validator does.
-pub(super) async fn look(config: &Config, known: &Known, runs: bool, found: &mut Vec<Finding>) {
+/// Looks at all peers.
+pub(super) async fn look(
+    config: &Config,
+    known: &Known,
+    process: Process,
+    found: &mut Vec<Finding>,
+) {
     let Some((genesis, committee)) = &known.chain else {
         return;
     };
@@ -70,7 +76,7 @@ pub(super) async fn look(config: &Config, known: &Known, runs: bool, found: &mut
     for (peer, visit) in config.peers.iter().zip(visits) {
         let visit = visit.await.expect("a visit does not panic");
         if known.identity == Some(peer.identity) {
-            found.extend(own_address(committee, peer, &visit, runs));
+            found.extend(own_address(committee, peer, &visit, process));
         } else {
             met.push((peer, visit));
         }
@@ -95,7 +101,7 @@ pub(super) async fn look(config: &Config, known: &Known, runs: bool, found: &mut
     }
     let others = greetings().filter(|greeting| greeting.hello.another_process);
     let others = others.count();
-    if !runs && others > 0 {
+    if process != Process::Runs && others > 0 {
         let says = format!(
             "another process with this validator's identity takes part at {others} peers: two that sign convict it, so end one of them for good"
         );
@@ -215,9 +221,17 @@ fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: u64) -> Finding 
                 );
                 Finding::fail(about, says)
             }
+            _ if committee.index_of(&peer.identity).is_none() => {
+                let epoch = committee.epoch();
+                Finding::ok(
+                    about,
+                    format!("does not sit in epoch {epoch}, and answers at {address}"),
+                )
+            }
             _ => {
                 let says = format!(
-                    "answers at {address}, but not this validator: {}",
+                    "answers at {address}, but not this validator: {:?} {}",
+                    status.code(),
                     status.message()
                 );
                 Finding::fail(about, says)
@@ -278,17 +292,17 @@ fn misled(committee: &Committee, address: &str, wrong: &WrongServer) -> String {
 }
 
 /// What is wrong with the address at which the others look for this validator.
-fn own_address(committee: &Committee, own: &Peer, met: &Met, runs: bool) -> Option<Finding> {
+fn own_address(committee: &Committee, own: &Peer, met: &Met, process: Process) -> Option<Finding> {
     let address = &own.address;
     let says = match met {
         Met::Fault(AddressFault::Wrong(wrong)) => misled(committee, address, wrong),
         Met::Fault(fault @ AddressFault::Name(_)) => fault.to_string(),
-        Met::Fault(_) if !runs => return None,
+        Met::Fault(_) if process != Process::Runs => return None,
         Met::Fault(fault) => {
             let says = format!("{address}, where the others look for this validator: {fault}; see whether they reach it");
             return Some(Finding::warn("own address", says));
         }
-        _ if runs => return None,
+        _ if process != Process::Absent => return None,
         _ => "a process with this validator's identity answers there, and none runs on its data directory: end one of them for good".into(),
     };
     let says = format!("{address}, where the others look for this validator: {says}");

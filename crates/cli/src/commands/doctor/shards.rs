@@ -57,7 +57,14 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     }
     let is_named = |shard: &ShardId| config.shards.iter().any(|entry| entry.shard == shard.0);
     for shard in all.into_iter().filter(|it| *it != own && !is_named(it)) {
-        let says = "`shards` does not say where it is: this validator carries nothing from there, nor to it";
+        let says = match shard {
+            ShardId::BEACON => {
+                "`shards` does not say where it is: this validator carries nothing from there, nor to it, and a shard whose members lack it never turns"
+            }
+            _ => {
+                "`shards` does not say where it is: this validator carries nothing from there, nor to it"
+            }
+        };
         found.push(Finding::warn(name(shard), says));
     }
 }

@@ -87,6 +87,32 @@ fn who_has_left_keeps_what_it_has_enrolled_with_since() {
     assert_eq!(kept, [false, false, true, true]);
 }
 
+#[test]
+fn the_share_of_a_turn_by_hand_can_be_erased_after_the_next() {
+    let (home, keys) = (Home::new(), tempfile::tempdir().unwrap());
+    let dealt = deal(4, 3, &mut generator());
+    let [second, third] = [0, 1].map(|index| {
+        let (secret, path) = (&dealt.secrets[index], keys.path().join(index.to_string()));
+        Keystore::create_erasable_share(secret, &path, &passphrase(), cheap(), &mut generator())
+            .unwrap();
+        path
+    });
+    let start = |share: &PathBuf, epoch| {
+        let config = Config {
+            share_keystore: share.clone(),
+            ..home.config.clone()
+        };
+        release_last(&config, ada(&committee(epoch)));
+        let is_needed = started::needed(&second).is_some();
+        mark(&config, ada(&committee(epoch))).unwrap();
+        is_needed
+    };
+    start(&second, 5);
+    assert!(start(&second, 6), "one share may serve for several terms");
+    assert!(!start(&third, 7));
+    assert!(started::needed(&third).is_some());
+}
+
 /// The chain may have its word that it holds it, and asks for nothing more.
 #[test]
 fn a_start_spares_the_share_of_the_next_term() {
@@ -190,7 +216,7 @@ fn a_share_that_the_configuration_names_is_erased_by_its_own_validator_alone() {
         (ada(&later), true),
         (ada(&first), false),
     ] {
-        crate::started::forget(path);
+        started::forget(path);
         mark(&owner, runner).unwrap();
         home.leave(ada(&committee(5)));
         assert_eq!(kept::opens(path).is_some(), stays);

@@ -15,7 +15,7 @@ use crate::runtime::error::NodeError;
 use crate::runtime::listen::Listeners;
 use crate::runtime::store::Store;
 use crate::runtime::term::{self, Begun};
-use crate::runtime::{blocks, recovery, rival, sync};
+use crate::runtime::{blocks, forgetting, recovery, rival, sync};
 use crate::started::{self, Runner};
 
 /// What the mark beside the share's key store and the operator say of earlier runs.
@@ -107,6 +107,7 @@ impl Entry<'_> {
                 committee,
                 identity: own,
             };
+            forgetting::release_last(config, runner);
             started::mark(config, runner)?;
         }
         Ok((restored, lost))

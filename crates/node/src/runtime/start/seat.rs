@@ -81,7 +81,10 @@ impl Seat {
                         committee: &committee,
                         identity: &own,
                     };
-                    started::release(&config.share_keystore, runner);
+                    let last = started::last_share(&config.data_dir);
+                    for share in last.iter().chain([&config.share_keystore]) {
+                        started::release(share, runner);
+                    }
                 }
                 let epoch = committee.epoch();
                 return Err(NodeError::Left { epoch });
