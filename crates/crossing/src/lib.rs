@@ -1,8 +1,8 @@
 //! What passes between shards.
 //!
 //! `quorate-ledger` runs it in networks of several shards: transactions lead to the operations here, headers name the outbox root,
-//! and the state stands in the ledger's state tree ([`Crossing::take_changes`]). What needs epochs and the beacon's committee, which
-//! do not run yet, is here and used by nobody: new terms, expiry, anchors and caps, freezing and retiring.
+//! and the state stands in the ledger's state tree ([`Crossing::take_changes`]). Ledgers set no caps, and no chain forces an abort,
+//! freezes a shard or retires one.
 //!
 //! # Channels
 //!

@@ -32,6 +32,9 @@ fn main() {
         let mut options = CeremonyOptions::new(validators, seeds);
         (options.threads, options.check_determinism) = (threads, wants("twice"));
         let summary = run_ceremonies(&options, tell);
+        for failure in summary.failures.iter().filter(|_| wants("timeline")) {
+            println!("{}", failure.timeline_text());
+        }
         tally(summary.reports.len(), summary.failures.len());
         summary.exit_code()
     } else if wants("shards") {
