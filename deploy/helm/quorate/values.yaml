@@ -18,7 +18,7 @@ passphraseSecret: ""
 options: []
 
 storage:
-  # Certificates are never pruned: 0.4 GB a day at ten heights a second.
+  # Certificates are never pruned: 0.4 GB a day at ten heights a second, 4 GB at a hundred, as a loaded devnet makes.
   size: 100Gi
   # Without it: the cluster's default class. Its driver must know ReadWriteOncePod.
   className: ""
