@@ -51,7 +51,7 @@ pub use cipher::{SCRYPT_LOG2_DEFAULT, SCRYPT_LOG2_DEVNET, ScryptCost, ScryptCost
 pub use document::MalformedKeystore;
 pub use error::KeystoreError;
 pub use passphrase::{PASSPHRASE_CREDENTIAL, PASSPHRASE_FILE_VARIABLE, Passphrase};
-pub use sealing::{SEALING_SUFFIX, erase, rotate};
+pub use sealing::{SEALING_SUFFIX, erase, is_erased, rotate};
 
 use document::Document;
 use sealing::SealingKey;
@@ -349,6 +349,14 @@ impl Keystore {
             });
         }
         Ok(secret)
+    }
+
+    /// Requires that a passphrase opens it, whatever it holds. `path` is where it was read.
+    ///
+    /// # Errors
+    /// [`KeystoreError`].
+    pub fn require_opens(&self, passphrase: &Passphrase, path: &Path) -> Result<(), KeystoreError> {
+        self.open(passphrase, path).map(drop)
     }
 
     fn open(

@@ -123,7 +123,7 @@ impl Kept {
         self.make_directory()?;
         let path = self.path(SHARE, &share.public_key().0);
         // A crash may have left the file of one that was being destroyed.
-        if Keystore::inspect(&path).is_ok_and(|there| there.is_erased(&path)) {
+        if keystore::is_erased(&path) {
             fs::remove_file(&path).map_err(|source| failed(&path, source))?;
         }
         match Keystore::create_erasable_share(share, &path, &self.passphrase, self.cost, rng) {
@@ -278,6 +278,14 @@ pub(crate) fn shares(data_dir: &Path) -> Vec<PathBuf> {
     let founding = own.join(FOUNDING);
     let shares = [own, founding].map(|directory| list(&directory, SHARE));
     shares.into_iter().flatten().map(|(path, _)| path).collect()
+}
+
+/// All key stores that a validator has made for itself, whether they open or not.
+pub(crate) fn stores(data_dir: &Path) -> Vec<PathBuf> {
+    let own = data_dir.join(DIRECTORY);
+    let founding = own.join(FOUNDING);
+    let of_kind = |kind| [files(&own, kind), files(&founding, kind)].concat();
+    [of_kind(SHARE), of_kind(ENCRYPTION)].concat()
 }
 
 /// The key of the share in a key store, unless it is erased.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use quorate_files::keystore::Keystore;
-use quorate_types::{Committee, IdentityKey, ThresholdKey};
+use quorate_types::{Committee, Genesis, IdentityKey, ThresholdKey};
 
 use crate::kept::{self, identity, opens};
 use crate::runtime;
@@ -45,19 +45,30 @@ pub fn locate(mut config: Config) -> Config {
 #[inline]
 pub fn find(config: &Config) -> Option<(PathBuf, bool)> {
     let wanted = sitting(config);
-    let last = started::last_share(&config.data_dir);
-    let named = [
-        Some(config.share_keystore.clone()),
-        config.next_share_keystore.clone(),
-        last,
-    ];
-    let named = named.into_iter().flatten();
-    let named: Vec<PathBuf> = named.chain(kept::shares(&config.data_dir)).collect();
+    let named = [named(config), kept::shares(&config.data_dir)].concat();
     let sits = |path: &&PathBuf| wanted.is_some_and(|wanted| opens(path) == Some(wanted));
     let own = named.iter().find(sits);
     // Whoever is in no committee yet has a share all the same.
     let found = own.or_else(|| named.iter().find(|path| opens(path).is_some()))?;
     (*found != config.share_keystore).then(|| (found.clone(), own.is_some()))
+}
+
+/// Where a validator has, or has had, shares, and the keys that open its next ones. A place may be named twice.
+#[must_use]
+#[inline]
+pub fn places(config: &Config) -> Vec<PathBuf> {
+    [named(config), kept::stores(&config.data_dir)].concat()
+}
+
+/// The shares that the configuration names, and the one that the validator last ran with.
+#[inline]
+fn named(config: &Config) -> Vec<PathBuf> {
+    let named = [
+        Some(config.share_keystore.clone()),
+        config.next_share_keystore.clone(),
+        started::last_share(&config.data_dir),
+    ];
+    named.into_iter().flatten().collect()
 }
 
 /// Whether the committee that sits has this validator, and its share is in none of the places that [`find`] knows.
@@ -87,6 +98,15 @@ pub fn has_left(config: &Config) -> bool {
         Some(term?.committee.index_of(&identity(config)?).is_none())
     };
     is_missing(config) && is_outside() == Some(true)
+}
+
+/// Whether an identity was in the first committee, or has made keys for a later one in this data directory.
+#[must_use]
+#[inline]
+pub fn has_sat(config: &Config, genesis: &Genesis, identity: &IdentityKey) -> bool {
+    let first = genesis.committee();
+    first.is_ok_and(|first| first.index_of(identity).is_some())
+        || kept::owner(&config.data_dir).is_ok_and(|owner| owner == Some(identity.to_hex()))
 }
 
 /// The validator's key in the committee that sits, as far as the data directory knows.

@@ -56,7 +56,7 @@ async fn another_chain_a_wrong_listener_and_a_taken_port_are_named() {
     configure(&own, &format!("http://{}", own.listen(0).admin), &taken);
     let line = enrolling(&own);
     assert!(
-        line.starts_with("warn") && line.contains("public listener"),
+        line.starts_with("FAIL") && line.contains("public listener"),
         "{line}"
     );
 

@@ -71,6 +71,7 @@ async fn a_validator_that_was_off_for_three_terms_is_told_that_it_was_replaced()
     until("standing by", || committee.log(OFF), stands_by).await;
     let (own, members) = (doctor(OFF), doctor(0));
     assert!(!own.contains("end one of them"), "{own}");
+    assert!(own.contains("does not have this validator, and"), "{own}");
     assert!(members.contains("epoch 3, and answers at"), "{members}");
     joined.kill().unwrap();
     joined.wait().unwrap();

@@ -175,6 +175,12 @@ pub fn erase(path: &Path) -> Result<bool, KeystoreError> {
     Ok(any)
 }
 
+/// Whether a key store is there, and its sealing key is not.
+#[must_use]
+pub fn is_erased(path: &Path) -> bool {
+    Keystore::inspect(path).is_ok_and(|keystore| keystore.is_erased(path))
+}
+
 /// Puts another passphrase on a key store. Whatever happens, the file is whole and opens with one of the two. An erasable
 /// key store gets a new sealing key, and the old one is destroyed.
 ///

@@ -23,13 +23,22 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     }
     let asking = endpoints.iter().map(|it| tokio::spawn(ask((*it).clone())));
     let asking: Vec<_> = asking.collect();
-    for (endpoint, asking) in endpoints.into_iter().zip(asking) {
-        found.push(match asking.await.expect("asking does not panic") {
+    let mut answers = Vec::new();
+    for asking in asking {
+        answers.push(asking.await.expect("asking does not panic"));
+    }
+    // One that answers is enough.
+    let silent = match answers.iter().any(Result::is_ok) {
+        true => Finding::warn,
+        false => Finding::fail,
+    };
+    for (endpoint, answer) in endpoints.into_iter().zip(answers) {
+        found.push(match answer {
             Ok(info) => judge(genesis.chain_id(), endpoint, &info),
             Err(why) => {
                 let says =
                     format!("the public listener of a member must be where it enrols: {why}");
-                Finding::warn("enrolling", says)
+                silent("enrolling", says)
             }
         });
     }

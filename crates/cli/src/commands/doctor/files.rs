@@ -6,7 +6,7 @@ use quorate_console::ceremony::directory::Directory;
 use quorate_console::shell;
 use quorate_crypto::IdentitySecret;
 use quorate_files::config::Config;
-use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, PublicKey};
+use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, PublicKey, is_erased};
 use quorate_files::{genesis_file, seat};
 use quorate_node::{share, sitting, started};
 use quorate_types::{Committee, Genesis, IdentityKey, ValidatorIndex};
@@ -106,7 +106,6 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
 
 /// Warns of a share that has served and is erased, while the key that it was encrypted to still opens.
 pub(super) fn not_gone(share: &Path) -> Option<Finding> {
-    let is_erased = |path: &Path| Keystore::inspect(path).is_ok_and(|it| it.is_erased(path));
     let directory = Directory::around(share)?;
     let key = &directory.member.encryption_keystore;
     let is_spent = is_erased(share) && started::is_released(share);
@@ -229,6 +228,12 @@ fn outside(
         };
         let says = format!(
             "not in the committee of epoch {epoch} yet: if it runs with --stand-by, it takes its seat {when}"
+        );
+        Finding::warn("committee", says)
+    } else if share::has_sat(config, genesis, identity) {
+        let says = format!(
+            "the committee of epoch {epoch} does not have this validator, and {} still opens: if that share has served, erase it",
+            config.share_keystore.display()
         );
         Finding::warn("committee", says)
     } else {
