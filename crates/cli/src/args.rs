@@ -54,7 +54,7 @@ pub(crate) use ethereum::{
 };
 pub(crate) use explore::ExploreArgs;
 pub(crate) use genesis::{GenesisCommand, GenesisNewArgs};
-pub(crate) use keys::{PASSPHRASE, PassphraseArgs, ScryptArgs};
+pub(crate) use keys::{NewPassphraseArgs, PASSPHRASE, PassphraseArgs, ScryptArgs};
 pub(crate) use margin::{MarginCommand, MarginExplainArgs, MarginSubject};
 pub(crate) use proof::{ProofCommand, ProofGetArgs, ProofSubject};
 pub(crate) use randomness::RandomnessCommand;
@@ -87,7 +87,7 @@ Exit codes:
  14  sim: a committee did not go on after everything healed
  15  sim: a promise was broken
  16  sim: one seed gave two outcomes
- 17  db: a validator runs on the data directory
+ 17  db, keys passphrase: a validator runs on the data directory
  18  money was made or lost, or an atomic transaction was half done
  19  a transaction was handed in, and what became of it is not known: it may still happen
  20  status --ready: the validator is not ready; doctor: something must be put right
@@ -149,7 +149,7 @@ pub(crate) enum Command {
     Run(RunArgs),
     /// Tells what is wrong with a validator before its users are told. It need not run, and nothing is changed.
     Doctor(DoctorArgs),
-    /// Makes and shows keys.
+    /// Makes and shows keys, and changes their passphrase.
     #[command(subcommand)]
     Keys(KeysCommand),
     /// Makes a committee's threshold key, with no dealer and no clock; hands it over to other members.
@@ -292,6 +292,8 @@ pub(crate) enum KeysCommand {
         /// The key store.
         file: PathBuf,
     },
+    /// Puts another passphrase on key stores, or on all of a stopped validator's. If it is interrupted, run it again.
+    Passphrase(NewPassphraseArgs),
 }
 
 #[derive(Debug, Subcommand)]

@@ -22,9 +22,14 @@ pub(crate) struct PassphraseArgs {
 impl PassphraseArgs {
     /// The passphrase that the command line, the environment or systemd names.
     pub(crate) fn open(&self) -> Result<Passphrase, KeystoreError> {
+        self.open_or(None)
+    }
+
+    /// As [`Self::open`], but a configuration's file goes before the environment.
+    pub(crate) fn open_or(&self, configured: Option<&Path>) -> Result<Passphrase, KeystoreError> {
         match self.passphrase_fd {
             Some(descriptor) => Passphrase::from_descriptor(descriptor),
-            None => Passphrase::locate(self.passphrase_file.as_deref()),
+            None => Passphrase::locate(self.file().or(configured)),
         }
     }
 
@@ -41,6 +46,22 @@ impl PassphraseArgs {
             found => found,
         }
     }
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NewPassphraseArgs {
+    /// Key stores, such as a wallet's or an operator's.
+    #[arg(value_name = "KEYSTORE", required_unless_present = "config")]
+    pub(crate) keystores: Vec<PathBuf>,
+    /// A validator's configuration: its identity, its shares, and the keys that open them. The present passphrase is found as the
+    /// validator finds it.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: Option<PathBuf>,
+    /// File with the new passphrase, mode 0600. If there is no such file, a passphrase is drawn and written there.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) new_passphrase_file: PathBuf,
+    #[command(flatten)]
+    pub(crate) passphrase: PassphraseArgs,
 }
 
 #[derive(Debug, Args)]

@@ -9,7 +9,7 @@ use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{keys, output, shell, tell};
 use quorate_dkg::{Purpose, Transcript};
-use quorate_files::keystore::{self, Keystore, PublicKey};
+use quorate_files::keystore::{self, Keystore, PublicKey, is_erased};
 use quorate_node::started;
 use serde::Serialize;
 
@@ -179,11 +179,6 @@ fn warn_of_encryption_key(share: &Path, transcript: &Path) {
             shell::command(words.into_iter().chain(files))
         );
     }
-}
-
-/// Whether a key store is there, and its sealing key is not.
-pub(super) fn is_erased(path: &Path) -> bool {
-    Keystore::inspect(path).is_ok_and(|keystore| keystore.is_erased(path))
 }
 
 /// Requires that the transcript in `file` is that of the resharing which has replaced a share, and says which member's that was.

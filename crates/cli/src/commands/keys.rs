@@ -1,5 +1,7 @@
 //! `quorate keys`.
 
+mod passphrase;
+
 use std::path::Path;
 
 use anyhow::anyhow;
@@ -52,6 +54,7 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
             let public = Keystore::read(&file).or_fail(Kind::File)?.public();
             (file, public)
         }
+        KeysCommand::Passphrase(args) => return passphrase::run(&args, json),
     };
     let account = match public {
         PublicKey::Identity(key) => Some(AccountId::derive(&key, 0).to_hex()),

@@ -10,7 +10,7 @@ use quorate_console::client::Client;
 use quorate_console::keys;
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
-use quorate_files::keystore::{Keystore, Passphrase};
+use quorate_files::keystore::{Keystore, Passphrase, is_erased};
 use quorate_rpc::admin::v1::ShutdownRequest;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::ledger::v1::GetServiceInfoRequest;
@@ -52,6 +52,33 @@ async fn until_in_epoch(committee: &Committee, indices: &[usize], wanted: u64) {
     }
 }
 
+/// The last validator gets a passphrase of its own, also on the keys that it has made for itself.
+fn change_passphrase(committee: &mut Committee) {
+    let (file, new) = (committee.config(3), committee.path("validator-3/new"));
+    let names = [&file, &new].map(|path| path.to_str().unwrap());
+    let command = ["keys", "passphrase", "--config", names[0]];
+    let command = [&command[..], &["--new-passphrase-file", names[1]]].concat();
+    assert_eq!(finished(&command).status.code(), Some(17));
+    assert!(!new.exists());
+
+    committee.kill(3);
+    let changed = run(committee, &command);
+    let mut config = Config::read(&file).unwrap();
+    let passphrase = Passphrase::from_file(&new).unwrap();
+    let own = std::fs::read_dir(config.data_dir.join("keys")).unwrap();
+    let own = own.map(|entry| entry.unwrap().path());
+    let own = own.filter(|path| path.extension().is_some_and(|end| end == "json"));
+    let own: Vec<_> = own.filter(|path| !is_erased(path)).collect();
+    assert!(!own.is_empty(), "{changed}");
+    for path in own {
+        let keystore = Keystore::read(&path).unwrap();
+        keystore.require_opens(&passphrase, &path).unwrap();
+    }
+    config.passphrase_file = Some(new);
+    std::fs::write(file, config.to_toml()).unwrap();
+    committee.run(3);
+}
+
 /// Waits for a line in what the last validator has said since it lost its disk.
 async fn until_said(committee: &Committee, line: &str) {
     let story = || committee.log(3);
@@ -83,6 +110,11 @@ async fn stop_one_that_stands_by(committee: &mut Committee, story: &str) {
     let (said, faults) = doctor(committee);
     assert!(said.contains("the validator stands by: "), "{said}");
     assert_eq!(faults, ["data"], "{said}");
+    let (config, new) = (committee.config(3), committee.path("new"));
+    let [config, new] = [&config, &new].map(|path| path.to_str().unwrap());
+    let change = ["keys", "passphrase", "--config", config];
+    let change = finished(&[&change[..], &["--new-passphrase-file", new]].concat());
+    assert_eq!(change.status.code(), Some(17));
 
     require_metrics(
         committee,
@@ -297,10 +329,11 @@ async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
         })
         .await;
         let share = committee.path(&format!("validator-{index}/key/share.json"));
-        let erased = || Keystore::read(&share).unwrap().is_erased(&share);
-        until("the end of an old share", story, async || erased()).await;
+        until("the end of an old share", story, async || is_erased(&share)).await;
     }
     committee.require_no_evidence().await;
+
+    change_passphrase(&mut committee);
 
     // The configurations name shares that are no more.
     for index in ALL {

@@ -9,6 +9,7 @@ mod files;
 mod genesis;
 mod manual;
 mod margin;
+mod passphrase;
 mod proof;
 mod settle;
 mod solvency;

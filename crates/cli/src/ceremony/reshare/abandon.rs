@@ -79,9 +79,9 @@ fn share(args: &AbandonArgs, dir: &Path, ceremony: &Ceremony) -> anyhow::Result<
     erase::require_unused(&directory.share()).context("nothing was erased")?;
     // This command takes the share first. Only `ceremony erase` leaves it without the encryption key, and that has seen the certificate.
     let is_finished =
-        directory.transcript().exists() || erase::is_erased(&args.encryption_keystore);
+        directory.transcript().exists() || keystore::is_erased(&args.encryption_keystore);
     ensure!(
-        args.finished || !is_finished || erase::is_erased(&directory.share()),
+        args.finished || !is_finished || keystore::is_erased(&directory.share()),
         "nothing was erased: this resharing has come to its end, and {} may be all that this member has of the key. If it is given \
          up all the same, and the old committee has not erased its shares, say so: --finished",
         directory.share().display()

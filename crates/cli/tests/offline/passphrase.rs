@@ -1,0 +1,117 @@
+//! `keys passphrase`.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+
+use quorate_crypto::pvss::EncryptionSecret;
+use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
+use quorate_node::random;
+
+use crate::{Desk, Ran};
+
+fn wallet(desk: &Desk, name: &str, passphrase: &str) {
+    let new = ["keys", "new", "--json", "--scrypt-log2=8", "--out", name];
+    let made = desk.run(&[&new[..], &["--passphrase-file", passphrase]].concat());
+    made.json();
+}
+
+/// A key store with a sealing key.
+fn erasable(desk: &Desk, name: &str) {
+    let passphrase = Passphrase::from_file(&desk.path("passphrase")).unwrap();
+    let mut rng = random::generator();
+    let secret = EncryptionSecret::generate(&mut rng);
+    let cost = ScryptCost::new(8).unwrap();
+    Keystore::create_encryption(&secret, &desk.path(name), &passphrase, cost, &mut rng).unwrap();
+}
+
+fn change(desk: &Desk, more: &[&str]) -> Ran {
+    let command = ["keys", "passphrase", "--json", "--new-passphrase-file=new"];
+    desk.run(&[&command[..], more].concat())
+}
+
+fn opens(desk: &Desk, name: &str, passphrase: &str) -> bool {
+    let passphrase = Passphrase::from_file(&desk.path(passphrase)).unwrap();
+    let keystore = Keystore::read(&desk.path(name)).unwrap();
+    keystore
+        .require_opens(&passphrase, &desk.path(name))
+        .is_ok()
+}
+
+#[test]
+fn a_change_that_got_half_way_is_finished_by_the_next() {
+    let desk = Desk::new();
+    wallet(&desk, "wallet.json", "passphrase");
+    erasable(&desk, "encryption.json");
+    let before = Keystore::read(&desk.path("wallet.json")).unwrap();
+    fs::copy(desk.path("encryption.json"), desk.path("copy.json")).unwrap();
+
+    assert_eq!(change(&desk, &["encryption.json"]).json()["drawn"], true);
+    let drawn = fs::read(desk.path("new")).unwrap();
+    let second = change(&desk, &["encryption.json", "wallet.json"]).json();
+    assert_eq!(second["drawn"], false);
+    assert_eq!(second["keystores"][0]["already"], true);
+    assert_eq!(second["keystores"][1]["already"], false);
+    assert_eq!(fs::read(desk.path("new")).unwrap(), drawn);
+
+    for name in ["encryption.json", "wallet.json"] {
+        assert!(opens(&desk, name, "new") && !opens(&desk, name, "passphrase"));
+    }
+    assert!(!opens(&desk, "copy.json", "passphrase"));
+    let after = Keystore::read(&desk.path("wallet.json")).unwrap();
+    assert_eq!(
+        (after.public(), after.cost()),
+        (before.public(), before.cost())
+    );
+}
+
+#[test]
+fn nothing_is_changed_unless_all_open() {
+    let desk = Desk::new();
+    desk.write("another", "battery staple\n", 0o600);
+    wallet(&desk, "wallet.json", "passphrase");
+    wallet(&desk, "foreign.json", "another");
+    let refused = change(&desk, &["wallet.json", "foreign.json"]);
+    refused.fails(3, &["nothing was changed", "does not open", "foreign.json"]);
+    change(&desk, &["wallet.json", "none.json"]).fails(3, &["nothing was changed"]);
+    change(&desk, &[]).fails(2, &["KEYSTORE"]);
+    assert!(!desk.path("new").exists());
+
+    desk.write("new", "\n", 0o600);
+    change(&desk, &["wallet.json"]).fails(3, &["is empty"]);
+    assert!(opens(&desk, "wallet.json", "passphrase"));
+}
+
+#[test]
+fn a_link_stays_one_or_is_refused() {
+    let desk = Desk::new();
+    wallet(&desk, "wallet.json", "passphrase");
+    erasable(&desk, "encryption.json");
+    symlink("wallet.json", desk.path("link.json")).unwrap();
+    symlink("encryption.json", desk.path("sealed.json")).unwrap();
+
+    change(&desk, &["sealed.json"]).fails(3, &["is a link"]);
+    let changed = change(&desk, &["link.json", "wallet.json"]).json();
+    assert_eq!(changed["keystores"].as_array().unwrap().len(), 1);
+    assert!(desk.path("link.json").is_symlink() && opens(&desk, "link.json", "new"));
+}
+
+#[test]
+fn key_stores_that_a_configuration_does_not_name_are_told_of() {
+    let desk = Desk::new();
+    fs::create_dir(desk.path("fresh")).unwrap();
+    wallet(&desk, "identity.json", "passphrase");
+    erasable(&desk, "fresh/encryption.json");
+    let config = "passphrase_file = \"passphrase\"\n[listen]\nadmin = \"unix:admin.sock\"\n";
+    desk.write("validator.toml", config, 0o644);
+
+    let first = change(&desk, &["--config=validator.toml"]);
+    assert_eq!(first.json()["keystores"].as_array().unwrap().len(), 1);
+    assert!(
+        first.err.contains("fresh/encryption.json is not changed"),
+        "{}",
+        first.err
+    );
+    let second = change(&desk, &["--config=validator.toml", "fresh/encryption.json"]);
+    assert_eq!(second.err, "");
+    assert!(opens(&desk, "identity.json", "new") && opens(&desk, "fresh/encryption.json", "new"));
+}
