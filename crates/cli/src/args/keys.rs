@@ -54,9 +54,9 @@ pub(crate) struct NewPassphraseArgs {
     #[arg(value_name = "KEYSTORE", required_unless_present = "config")]
     pub(crate) keystores: Vec<PathBuf>,
     /// A validator's configuration: its identity, its shares, and the keys that open them. The present passphrase is found as the
-    /// validator finds it.
+    /// validator finds it. Give it once for each shard that has a process with this identity.
     #[arg(long, value_name = "FILE")]
-    pub(crate) config: Option<PathBuf>,
+    pub(crate) config: Vec<PathBuf>,
     /// File with the new passphrase, mode 0600. If there is no such file, a passphrase is drawn and written there.
     #[arg(long, value_name = "FILE")]
     pub(crate) new_passphrase_file: PathBuf,

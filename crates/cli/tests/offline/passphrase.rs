@@ -95,23 +95,44 @@ fn a_link_stays_one_or_is_refused() {
     assert!(desk.path("link.json").is_symlink() && opens(&desk, "link.json", "new"));
 }
 
-#[test]
-fn key_stores_that_a_configuration_does_not_name_are_told_of() {
-    let desk = Desk::new();
-    fs::create_dir(desk.path("fresh")).unwrap();
-    wallet(&desk, "identity.json", "passphrase");
-    erasable(&desk, "fresh/encryption.json");
-    let config = "passphrase_file = \"passphrase\"\n[listen]\nadmin = \"unix:admin.sock\"\n";
-    desk.write("validator.toml", config, 0o644);
+const CONFIG: &str = "passphrase_file = \"../passphrase\"\n[listen]\nadmin = \"unix:admin.sock\"\n";
 
-    let first = change(&desk, &["--config=validator.toml"]);
-    assert_eq!(first.json()["keystores"].as_array().unwrap().len(), 1);
-    assert!(
-        first.err.contains("fresh/encryption.json is not changed"),
-        "{}",
-        first.err
-    );
-    let second = change(&desk, &["--config=validator.toml", "fresh/encryption.json"]);
-    assert_eq!(second.err, "");
-    assert!(opens(&desk, "identity.json", "new") && opens(&desk, "fresh/encryption.json", "new"));
+/// A folder with an identity and a configuration.
+fn validator(desk: &Desk, folder: &str) {
+    fs::create_dir_all(desk.path(folder).join("data/keys")).unwrap();
+    wallet(desk, &format!("{folder}/identity.json"), "passphrase");
+    desk.write(&format!("{folder}/validator.toml"), CONFIG, 0o644);
+}
+
+#[test]
+fn no_key_store_in_a_validators_folder_is_left_with_the_old_passphrase() {
+    let desk = Desk::new();
+    validator(&desk, "ada");
+    erasable(&desk, "ada/data/keys/encryption-1-00.json");
+    wallet(&desk, "ada/operator.json", "passphrase");
+    desk.write("another", "battery staple\n", 0o600);
+    wallet(&desk, "ada/foreign.json", "another");
+
+    let config = "--config=ada/validator.toml";
+    change(&desk, &[config]).fails(3, &["nothing was changed", "operator.json"]);
+    change(&desk, &[config, "ada/operator.json"]).json();
+    for name in ["identity", "operator", "data/keys/encryption-1-00"] {
+        assert!(opens(&desk, &format!("ada/{name}.json"), "new"), "{name}");
+    }
+    let again = change(&desk, &[config, "--passphrase-file=new"]);
+    again.fails(3, &["is the old one"]);
+}
+
+#[test]
+fn a_copy_of_a_folder_changes_nothing_of_the_original() {
+    let desk = Desk::new();
+    validator(&desk, "copy");
+    erasable(&desk, "original.json");
+    let remembered = desk.path("original.json");
+    desk.write("copy/data/share", remembered.to_str().unwrap(), 0o644);
+
+    let config = "--config=copy/validator.toml";
+    change(&desk, &[config]).fails(3, &["original.json lies outside"]);
+    assert!(opens(&desk, "original.json", "passphrase"));
+    change(&desk, &[config, "original.json"]).json();
 }

@@ -1,19 +1,20 @@
 //! `quorate keys passphrase`.
 
+mod validator;
+
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, anyhow, ensure};
-use quorate_console::ceremony::directory::Directory;
+use anyhow::{Context, ensure};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::{output, tell};
-use quorate_files::config::Config;
+use quorate_console::{output, shell};
 use quorate_files::keystore::{self, Keystore, KeystoreError, Passphrase};
-use quorate_node::{database, net, random, share};
+use quorate_node::random;
 use serde::Serialize;
 
+use self::validator::Validator;
 use crate::args::NewPassphraseArgs;
 
 const UNCHANGED: &str = "nothing was changed";
@@ -42,22 +43,20 @@ struct Found {
 
 /// Nothing is written before all key stores were opened, and none before the new passphrase is on the disk.
 pub(super) fn run(args: &NewPassphraseArgs, json: bool) -> Result<(), Failure> {
-    let config = args.config.as_deref().map(Config::read);
-    let config = config.transpose().or_fail(Kind::File)?;
-    let mut paths = args.keystores.clone();
-    let old = match &config {
-        Some(config) => {
-            require_stopped(config)?;
-            paths.extend(of_validator(config));
-            args.passphrase.open_or(config.passphrase_file.as_deref())
-        }
-        None => args.passphrase.open_beside(&paths[0]),
+    let validators = args.config.iter().map(|file| Validator::stopped(file));
+    let validators: Result<Vec<_>, _> = validators.collect();
+    let validators = validators.map_err(|failure| failure.context(UNCHANGED))?;
+    let old = match validators.first() {
+        Some(first) => args.passphrase.open_or(first.passphrase_file()),
+        None => args.passphrase.open_beside(&args.keystores[0]),
     };
     let old = old.or_fail(Kind::File)?;
     let file = &args.new_passphrase_file;
     let given = file.exists().then(|| Passphrase::from_file(file));
     let given = given.transpose().or_fail(Kind::File)?;
-    let found = find(&paths, &old, given.as_ref());
+    let found = validator::keystores(&validators, &args.keystores)
+        .and_then(|paths| find(&paths, &old, given.as_ref()))
+        .and_then(|found| require_none_left(&validators, &found, &old).map(|()| found));
     let found = found.context(UNCHANGED).or_fail(Kind::File)?;
 
     let mut rng = random::generator();
@@ -74,48 +73,28 @@ pub(super) fn run(args: &NewPassphraseArgs, json: bool) -> Result<(), Failure> {
             .context("some key stores may have the new passphrase: keep both, and run the same command again")
             .or_fail(Kind::File)?;
     }
-    print(&found, file, drawn, json)?;
-    let Some(config) = config else {
-        return Ok(());
-    };
-    for other in others(&config.identity_keystore, &found) {
-        tell!(
-            "warning: {} is not changed. If it has the old passphrase, run the command again and name it too",
-            other.display()
-        );
-    }
+    print(&found, file, drawn, json)
+}
+
+/// The old passphrase is about to be thrown away: nothing near a validator may still need it.
+fn require_none_left(
+    validators: &[Validator],
+    found: &[Found],
+    old: &Passphrase,
+) -> anyhow::Result<()> {
+    let near: BTreeSet<_> = validators.iter().flat_map(Validator::near).collect();
+    let opens =
+        |path: &Path| Keystore::inspect(path).is_ok_and(|it| it.require_opens(old, path).is_ok());
+    let left = near
+        .iter()
+        .filter(|path| found.iter().all(|found| found.path != **path));
+    let left: Vec<_> = left.filter(|path| opens(path)).map(shell::quoted).collect();
+    ensure!(
+        left.is_empty(),
+        "these have the old passphrase too: name them as well, or the --config of the validator that uses them: {}",
+        left.join(" ")
+    );
     Ok(())
-}
-
-/// A validator that runs seals its next share with the passphrase that it started with.
-fn require_stopped(config: &Config) -> Result<(), Failure> {
-    let (directory, admin) = (config.data_dir.display(), &config.listen.admin);
-    let runs = database::in_use(&config.data_dir)
-        .with_context(|| format!("cannot look into {directory}"))
-        .or_fail(Kind::File)?;
-    // One that stands by has no store open. Where nobody can listen, nobody does.
-    let error = if runs {
-        anyhow!("a validator runs on {directory}: stop it first")
-    } else if net::is_free(admin).is_ok_and(|is_free| !is_free) {
-        anyhow!(
-            "somebody listens on {admin}, as this validator does while it stands by: stop that first"
-        )
-    } else {
-        return Ok(());
-    };
-    Err(Failure::new(Kind::Busy, error).context(UNCHANGED))
-}
-
-/// The identity comes last: until all others have the new passphrase, the validator does not start with it.
-fn of_validator(config: &Config) -> Vec<PathBuf> {
-    let mut paths = share::places(config);
-    let ceremonies = paths.iter().filter_map(|share| Directory::around(share));
-    let ceremonies = ceremonies.filter(|directory| directory.enrolment().is_ok());
-    let keys: Vec<_> = ceremonies.map(|it| it.member.encryption_keystore).collect();
-    paths.extend(keys);
-    paths.retain(|path| path.exists() && !keystore::is_erased(path));
-    paths.push(config.identity_keystore.clone());
-    paths
 }
 
 /// Opens each key store with one of the two passphrases. Of several names for one, the last counts.
@@ -129,7 +108,13 @@ fn find(
         let keystore = Keystore::read(named)?;
         let path = place(named, &keystore)?;
         let already = match new.map(|new| keystore.require_opens(new, &path)) {
-            Some(Ok(())) => true,
+            Some(Ok(())) => {
+                ensure!(
+                    keystore.require_opens(old, &path).is_err(),
+                    "the new passphrase is the old one: is its file left from the last change?"
+                );
+                true
+            }
             Some(Err(KeystoreError::WrongPassphrase { .. })) | None => {
                 keystore.require_opens(old, &path)?;
                 false
@@ -180,22 +165,6 @@ fn sync(file: &Path) -> anyhow::Result<()> {
         }
     }
     Ok(())
-}
-
-/// Key stores in the identity's folder and one below that no configuration names: an operator's, or one that was enrolled with.
-fn others(identity: &Path, found: &[Found]) -> BTreeSet<PathBuf> {
-    let list = |folder: &Path| {
-        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-        entries.map(|entry| entry.path()).collect::<Vec<_>>()
-    };
-    let beside = list(&Path::new(".").join(identity).with_file_name(""));
-    let below: Vec<_> = beside.iter().flat_map(|folder| list(folder)).collect();
-    let files = beside.iter().chain(&below);
-    let files = files.filter(|it| it.is_file() && it.extension().is_some_and(|end| end == "json"));
-    let stores = files.filter(|it| Keystore::inspect(it).is_ok_and(|store| !store.is_erased(it)));
-    let stores = stores.filter_map(|path| path.canonicalize().ok());
-    let others = stores.filter(|path| found.iter().all(|found| found.path != *path));
-    others.collect()
 }
 
 fn print(found: &[Found], file: &Path, drawn: bool, json: bool) -> Result<(), Failure> {
