@@ -5,6 +5,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use quorate_types::NextCommittee;
 use quorate_types::limits::COMMITTEE_MAX;
 
 use crate::error::RiskError;
@@ -19,7 +20,7 @@ const OVERLAP_UP_TO: u32 = 150;
 const OPERATING_POINTS: [(u32, u32, u32, u32, QuorumRule); 3] = [
     (200, 400, 100_000, 100, QuorumRule::LEAST),
     (200, 400, 100_000, 64, QuorumRule::SEVEN_TENTHS),
-    (1000, u32::MAX, 150_000, 128, QuorumRule::SEVEN_TENTHS),
+    (1000, u32::MAX, 150_000, 127, QuorumRule::SEVEN_TENTHS),
 ];
 
 /// Something an operator should do or know.
@@ -34,7 +35,7 @@ pub enum Advice {
     },
     /// Let every validator sit in several shards, or in all: there are so few that a partition buys risk and little else.
     Overlap {
-        /// Members of each committee: all validators, or as many as a committee can have.
+        /// Members of each committee: all validators, or as many as a beacon can draw.
         seats: u32,
         /// The risk of an epoch that more than f of a committee's members are Byzantine, over all shards.
         excess: Risk,
@@ -94,7 +95,7 @@ pub(crate) fn advise(
         return Ok(vec![Advice::TooManyByzantine { byzantine, most }]);
     }
     if plan.layout == Layout::Partition && plan.shards > 1 && validators <= OVERLAP_UP_TO {
-        let seats = validators.min(COMMITTEE_MAX.into());
+        let seats = validators.min(NextCommittee::MEMBERS_MAX.into());
         let risk = Draw::new(population, seats)?.risk(Harm::Excess)?;
         let excess = risk.union_bound(plan.shards.into());
         advice.push(Advice::Overlap { seats, excess });

@@ -121,8 +121,8 @@ fn a_small_network_is_told_to_overlap() {
     let Advice::Overlap { seats, excess } = plan(&larger).advice[0].clone() else {
         panic!("150 validators");
     };
-    // More than a committee can have: 128 of 150 are drawn, and with 37 Byzantine ones f = 42 cannot be exceeded.
-    assert_eq!((seats, excess), (128, Risk::impossible()));
+    // More than a beacon can draw: 127 of 150 are drawn, and with 37 Byzantine ones f = 42 cannot be exceeded.
+    assert_eq!((seats, excess), (127, Risk::impossible()));
     larger.validators = Some(151);
     let advice = plan(&larger).advice;
     assert!(
@@ -163,7 +163,7 @@ fn operating_points_are_those_of_the_rule() {
     assert_eq!(four_hundred[1].1.quorum(64), Ok(45));
     // 1e-14 and 1e-6 for each shard, of which there are seven.
     let rule = QuorumRule::SEVEN_TENTHS;
-    let thousand = (128, rule, 7, "9e-14".into(), "8e-6".into());
+    let thousand = (127, rule, 7, "3e-13".into(), "7e-6".into());
     let mut large = input(100, 15, 10);
     assert_eq!(points(&large), [thousand]);
     large.byzantine = ByzantineShare::from_ppm(150_001).unwrap();

@@ -251,7 +251,7 @@ fn sentence(advice: &Advice) -> String {
             )
         }
         Advice::PartitionUnavailable => {
-            "no disjoint committees of up to 512 members meet the target with quorum n - f".into()
+            "so many disjoint committees miss the target with quorum n - f, at every size that fits, up to 512".into()
         }
         Advice::RaiseQuorum {
             quorum,
