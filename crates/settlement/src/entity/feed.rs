@@ -2,8 +2,8 @@
 
 use quorate_margin::{Svi, SviParameters, VOLATILITIES};
 use quorate_types::{
-    CodecError, Decode, Encode, InstrumentId, Reader, ThresholdKey, codec_struct, decode_option,
-    decode_version, encode_list, encode_option,
+    CodecError, Decode, Encode, InstrumentId, Reader, RejectCode, ThresholdKey, codec_struct,
+    decode_option, decode_version, encode_list, encode_option,
 };
 
 use crate::limits::{CURVES_MAX, FUNDING_MAX};
@@ -19,7 +19,7 @@ pub struct Feed {
     pub volatility_factors: [u32; VOLATILITIES],
     /// A round older than this is stale, in milliseconds.
     pub age_most_ms: u64,
-    /// A price further than this from the last one halts the feed, in basis points.
+    /// A price or basis further than this from the last one halts the feed, in basis points.
     pub band_bp: u32,
     /// From this uncertainty on confidence is low and initial margin wider, in basis points.
     pub confidence_low_bp: u32,
@@ -99,6 +99,21 @@ impl Feed {
     pub fn round_seen(&self) -> Option<u64> {
         let halted = self.halt.map(|halt| halt.round);
         halted.or(self.last.as_ref().map(|last| last.round))
+    }
+
+    /// The last round, if operations can rest on it at this time of the ledger.
+    ///
+    /// # Errors
+    /// [`RejectCode::Halted`], [`RejectCode::NoPrice`] before the first round, [`RejectCode::StalePrice`].
+    pub fn fresh_round(&self, now_ms: u64) -> Result<&FeedRound, RejectCode> {
+        if self.halt.is_some() {
+            return Err(RejectCode::Halted);
+        }
+        let last = self.last.as_ref().ok_or(RejectCode::NoPrice)?;
+        if now_ms.saturating_sub(last.timestamp_ms) > self.age_most_ms {
+            return Err(RejectCode::StalePrice);
+        }
+        Ok(last)
     }
 
     /// Whether initial margin looks at more nodes.

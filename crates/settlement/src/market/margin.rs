@@ -4,7 +4,7 @@ use quorate_margin::{BudgetId, Change, Escrow, EscrowError, LaneId, MarginError}
 use quorate_types::{AccountId, FeedId, RejectCode};
 
 use super::Market;
-use crate::entity::{Account, Budget, Feed, FeedRound, Status};
+use crate::entity::{Account, Budget, FeedRound, Status};
 use crate::mutation::Mutation;
 
 /// An account's escrow, of the tables of one version. It is a function of the state: whether it is at hand changes how
@@ -171,7 +171,7 @@ impl Market {
     pub(super) fn require_fresh(&self, ids: &[AccountId]) -> Result<(), RejectCode> {
         let now_ms = self.clock.now_ms;
         let mut feeds = self.feeds.values();
-        if feeds.all(|feed| fresh_round(feed, now_ms).is_ok()) {
+        if feeds.all(|feed| feed.fresh_round(now_ms).is_ok()) {
             return Ok(());
         }
         for id in ids {
@@ -186,7 +186,7 @@ impl Market {
     /// A feed's last round, if it is fresh and the feed is not halted.
     pub(super) fn require_feed(&self, id: FeedId) -> Result<&FeedRound, RejectCode> {
         let feed = self.feeds.get(&id).ok_or(RejectCode::NoInstrument)?;
-        fresh_round(feed, self.clock.now_ms)
+        feed.fresh_round(self.clock.now_ms)
     }
 
     /// The feed of each position: settled ones are worth the same whatever a feed says.
@@ -210,15 +210,4 @@ impl Market {
         feeds.dedup();
         feeds
     }
-}
-
-fn fresh_round(feed: &Feed, now_ms: u64) -> Result<&FeedRound, RejectCode> {
-    if feed.halt.is_some() {
-        return Err(RejectCode::Halted);
-    }
-    let last = feed.last.as_ref().ok_or(RejectCode::NoPrice)?;
-    if now_ms.saturating_sub(last.timestamp_ms) > feed.age_most_ms {
-        return Err(RejectCode::StalePrice);
-    }
-    Ok(last)
 }

@@ -10,7 +10,7 @@ use crate::operation::{NamedRound, OracleStatement};
 
 impl Market {
     /// Takes a round of a feed. In order of the tests: signature; a round after the last one seen; a time after the last
-    /// one's, not ahead of the ledger's and not stale; an uncertainty that still counts; then a price within the band,
+    /// one's, not ahead of the ledger's and not stale; an uncertainty that still counts; then price and bases within the band,
     /// or the feed is halted until later rounds confirm the jump or take it back. Low confidence widens initial margin.
     pub(super) fn update_feed(
         &mut self,
@@ -31,7 +31,8 @@ impl Market {
         if round.confidence_bp > feed.confidence_most_bp {
             return Err(RejectCode::LowConfidence);
         }
-        let halt = judge_jump(feed, round, self.parameters.current.halt_confirmations);
+        let needed = self.parameters.current.halt_confirmations;
+        let halt = judge_jump(feed, round, needed, self.rules);
         if let Some(halt) = halt {
             self.feed_mut(id)?.halt = Some(halt);
             let round = round.round;
@@ -105,9 +106,10 @@ impl Market {
 }
 
 /// Whether a round halts its feed, or leaves it halted.
-fn judge_jump(feed: &Feed, round: &FeedRound, needed: u32) -> Option<Halt> {
+fn judge_jump(feed: &Feed, round: &FeedRound, needed: u32, rules: RulesNumber) -> Option<Halt> {
     let last = feed.last.as_ref()?;
-    if is_within(last.price, round.price, feed.band_bp) {
+    let has_moved_basis = rules >= RulesNumber(2) && moves_basis(last, round, feed.band_bp);
+    if is_within(last.price, round.price, feed.band_bp) && !has_moved_basis {
         return None;
     }
     let confirmations = match feed.halt {
@@ -121,6 +123,16 @@ fn judge_jump(feed: &Feed, round: &FeedRound, needed: u32) -> Option<Halt> {
         timestamp_ms: round.timestamp_ms,
         candidate: round.price,
         confirmations,
+    })
+}
+
+/// Whether the basis of an expiry that both rounds price leaves the band: it moves marks as the price does.
+fn moves_basis(last: &FeedRound, round: &FeedRound, band_bp: u32) -> bool {
+    round.curves.iter().any(|curve| {
+        let mut before = last.curves.iter();
+        before
+            .find(|before| before.expiry_ms == curve.expiry_ms)
+            .is_some_and(|before| !is_within(before.basis, curve.basis, band_bp))
     })
 }
 

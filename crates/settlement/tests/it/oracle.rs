@@ -2,7 +2,7 @@
 
 use quorate_settlement::simulation::{ETH_FEED, round_of};
 use quorate_settlement::{Body, Event};
-use quorate_types::RejectCode;
+use quorate_types::{RejectCode, RulesNumber};
 
 use crate::support::{ALICE, BOB, Bench, EXPIRY_MS, ONE, PERPETUAL, SPOT, id};
 
@@ -33,6 +33,28 @@ fn rounds_and_times_only_grow() {
     bench.done(&[], fresh);
     let missed = update(&bench, 8, bench.context.now_ms, SPOT);
     assert_eq!(bench.apply(&[], missed), Err(RejectCode::OldRound));
+}
+
+/// A basis moves the marks of futures and options as far as a price does.
+#[test]
+fn a_jump_of_a_basis_halts_the_feed_from_the_second_rules_on() {
+    let halts = |rules, percents: &[i64]| {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        let each = (2..).zip(percents).map(|(number, percent)| {
+            let timestamp_ms = bench.context.now_ms + number;
+            let mut round = round_of(number, timestamp_ms, SPOT, &[EXPIRY_MS], &[]);
+            round.curves[0].basis = ONE / 100 * percent;
+            let body = bench.setting.oracle(&bench.market, ETH_FEED, round);
+            bench.done(&[], body);
+            bench.market.feed(ETH_FEED).unwrap().halt.is_some()
+        });
+        each.collect::<Vec<_>>()
+    };
+    let newest = RulesNumber::NEWEST;
+    assert_eq!(halts(newest, &[110, 1_000, 110]), [false, true, false]);
+    assert_eq!(halts(newest, &[89, 89, 89]), [true, true, false]);
+    assert_eq!(halts(RulesNumber::FIRST, &[1_000]), [false]);
 }
 
 #[test]

@@ -80,7 +80,7 @@ pub struct GenesisFeed {
     pub volatility_factors: [u32; 3],
     /// A round older than this is stale, in milliseconds.
     pub age_most_ms: u64,
-    /// A price further than this from the last one halts the feed, in basis points.
+    /// A price or basis further than this from the last one halts the feed, in basis points.
     pub band_bp: u32,
     /// From this uncertainty on confidence is low and initial margin wider, in basis points.
     pub confidence_low_bp: u32,
