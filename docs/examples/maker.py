@@ -1,4 +1,4 @@
-"""Quotes a perpetual around its mark at a Quorate venue, and cancels when the mark moves.
+"""Quotes a perpetual around its mark at a Quorate venue, anew when the mark moves or the quotes grow old.
 
     pip install quorate-light websockets
     quorate devnet --market --venue --seconds 300 --data-dir net     # in another terminal
@@ -48,13 +48,16 @@ class Venue:
         return message["result"]
 
     def next(self) -> tuple[str, dict]:
-        """What a channel says next."""
-        news = self.news.pop(0) if self.news else json.loads(self.socket.recv())["params"]
+        """What a channel says next; nothing after a second."""
+        try:
+            news = self.news.pop(0) if self.news else json.loads(self.socket.recv(timeout=1))["params"]
+        except TimeoutError:
+            return "", {}
         return news["channel"].split(".")[0], news["data"]
 
 
 class Maker:
-    mark, position, report = Decimal(0), 0, 0
+    mark, quoted, position, report = Decimal(0), 0.0, 0, 0
 
     def run(self, venue: Venue) -> None:
         account = venue.signer.account
@@ -62,11 +65,14 @@ class Maker:
         venue.call("subscribe", channels=[f"ticker.{INSTRUMENT}", f"fills.{account}"])
         for fill in venue.call("fills", account=account, after=self.report):  # while nobody listened
             self.hear(fill)
+        self.mark = mark = Decimal(0)
         while True:
             channel, data = venue.next()
             if channel == "fills":
                 self.hear(data)
-            elif data["state"] == "open" and abs((mark := Decimal(data["mark_price"])) - self.mark) > MOVE * mark:
+            elif channel == "ticker":
+                mark = Decimal(data.get("mark_price", 0) if data["state"] == "open" else 0)
+            if mark and (abs(mark - self.mark) > MOVE * mark or time.monotonic() - self.quoted > GOOD_MS / 2_000):
                 self.quote(venue, mark, tick)
 
     def quote(self, venue: Venue, mark: Decimal, tick: Decimal) -> None:
@@ -79,7 +85,7 @@ class Maker:
                 venue.call("order", order=order, post_only=True)
             except ValueError as refused:  # it would trade at once, or the line of credit is used up
                 print(refused, flush=True)
-        self.mark = mark
+        self.mark, self.quoted = mark, time.monotonic()
 
     def hear(self, fill: dict) -> None:
         """Each trade is reported twice: the venue has matched it, and the chain has settled it."""

@@ -117,7 +117,7 @@ impl Floor {
         Row::new(name, None, move || {
             let key = IdentitySecret::from_bytes(&[1; 32]);
             let mut venue = Venue::new(self.setting.facts, self.id(0), key, State::default());
-            venue.see(&view).expect("it is a market");
+            venue.see(&view, NOW_MS).expect("it is a market");
             let (mut journal, ..) = Journal::open(MemoryDisk::new(), [1; 32]).expect("it is new");
             time(messages.len(), || {
                 // As many at once as come while a disk is written.

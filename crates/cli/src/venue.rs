@@ -20,6 +20,7 @@ use quorate_console::output;
 use quorate_console::trust::Trust;
 use quorate_files::genesis_file;
 use quorate_files::keystore::Passphrase;
+use quorate_node::time::unix_millis;
 use quorate_settlement::Facts;
 use quorate_store::disk::OsDisk;
 use quorate_store::wal::WalError;
@@ -79,7 +80,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         .with_context(|| format!("cannot use {}", config.data_dir.display()))
         .or_fail(Kind::File)?;
     let _lock = lock(&config.data_dir)?;
-    let (journal, state) = open_journal(disk, &facts, account)
+    let (journal, state, is_new) = open_journal(disk, &facts, account)
         .with_context(|| format!("the journal in {}", config.data_dir.display()))
         .or_fail(Kind::File)?;
     let (open_orders, trades_under_way) = (state.open_orders(), state.trades_under_way());
@@ -111,6 +112,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         watched: watched.clone(),
         news,
         batches,
+        is_new,
     };
     std::thread::Builder::new()
         .name("venue".into())
@@ -165,18 +167,18 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Heights and batches in a journal mean something on one shard alone.
+/// Gives the journal, its state, and whether it is new. Its heights and batches mean something on one shard alone.
 fn open_journal(
     disk: OsDisk,
     facts: &Facts,
     account: AccountId,
-) -> anyhow::Result<(Journal<OsDisk>, State)> {
+) -> anyhow::Result<(Journal<OsDisk>, State, bool)> {
     let id = Blake3::new(DomainTag::Store)
         .chain(facts.chain)
         .chain(facts.shard.to_bytes())
         .chain(account.0)
         .finish();
-    let (journal, state, recovered) = Journal::open(disk, id).map_err(|error| match error {
+    let (mut journal, state, recovered) = Journal::open(disk, id).map_err(|error| match error {
         JournalError::Log(WalError::ForeignStore { .. }) => {
             anyhow!(
                 "it is of another chain, shard or account: give this venue a data_dir of its own"
@@ -190,7 +192,12 @@ fn open_journal(
             "a write was cut from the end of the journal: after a crash nobody was told of it; without one the disk has damaged it"
         );
     }
-    Ok((journal, state))
+    let is_new = recovered.last.0 == 0;
+    let state = match is_new {
+        true => journal.begin(unix_millis())?,
+        false => state,
+    };
+    Ok((journal, state, is_new))
 }
 
 impl Running {

@@ -78,6 +78,23 @@ impl<D: Disk> Journal<D> {
         Ok((Self { log, since, anew }, state, recovered))
     }
 
+    /// Begins a journal that has no record yet, and gives its first state. Trades and reports are numbered from the microsecond on, so
+    /// that they still ascend for the clients of a venue that has lost its journal.
+    ///
+    /// # Errors
+    /// [`JournalError::Log`].
+    pub fn begin(&mut self, now_ms: u64) -> Result<State, JournalError> {
+        let number = now_ms.saturating_mul(1_000);
+        let state = State {
+            count: number,
+            reports: number,
+            ..State::default()
+        };
+        self.log.append(STATE, &state.to_bytes())?;
+        self.flush()?;
+        Ok(state)
+    }
+
     /// Adds what one step recorded to what the next [`Journal::flush`] makes durable.
     ///
     /// # Errors

@@ -19,6 +19,8 @@ pub const BATCH_ROUNDS: u64 = 400;
 /// Milliseconds for which an order must still be good to be matched, or [`BATCH_ROUNDS`]. One that expires on its way to the chain
 /// would use up the lots of others for nothing.
 pub const ORDER_LIFE_MS: u64 = 5_000;
+/// Milliseconds for which a height is good to match on: a market never rests, and its venues look every second.
+pub const VIEW_LIFE_MS: u64 = 10_000;
 /// Milliseconds after which a batch that nobody has heard of is handed in again.
 pub const RESEND_MS: u64 = 3_000;
 /// Lane of the venue's account that batches are numbered in: its owner uses lane 0 for all else.

@@ -26,6 +26,8 @@ pub struct Venue {
     key: IdentitySecret,
     state: State,
     copy: Option<Copy>,
+    /// The highest view, and when it first came, in milliseconds.
+    seen: Option<(Height, u64)>,
     /// Numbers of the next batch: in its lane, and among batches. None while that hangs on batches under way.
     next: Option<(u64, u64)>,
     /// The last height at which a batch ended: what is known of numbers before it is out of date.
@@ -98,6 +100,7 @@ impl Venue {
             key,
             state,
             copy: None,
+            seen: None,
             executed: 0,
             sent: BTreeMap::new(),
             changes: SortedMap::new(),
@@ -128,7 +131,7 @@ impl Venue {
     ///
     /// # Errors
     /// [`MarketError`] for a view that is none; then nothing has changed.
-    pub fn see(&mut self, view: &View) -> Result<(), MarketError> {
+    pub fn see(&mut self, view: &View, now_ms: u64) -> Result<(), MarketError> {
         let mut copy = Copy::new(self.facts, self.account, view)?;
         let numbers = copy.numbers();
         let seen = |settled: Option<Height>| settled.is_some_and(|height| height <= view.height);
@@ -143,6 +146,9 @@ impl Venue {
             }
         }
         self.copy = Some(copy);
+        if self.seen.is_none_or(|(height, _)| height < view.height) {
+            self.seen = Some((view.height, now_ms));
+        }
         self.give_up(view.height, numbers);
         self.close_overdue();
         Ok(())

@@ -4,9 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_node::time::unix_millis;
-use quorate_settlement::SignedOperation;
+use quorate_settlement::{Account, SignedOperation};
 use quorate_store::disk::OsDisk;
-use quorate_types::{AccountId, Hash32, Height, IdentityKey, Outcome, RejectCode, SortedMap};
+use quorate_types::{
+    AccountId, Decode, EntryKey, Hash32, Height, IdentityKey, Outcome, RejectCode, SortedMap,
+};
 use quorate_venue::message::{Channel, Request, Told, tell, tell_tickers};
 use quorate_venue::{Journal, JournalError, Refusal, Venue, View};
 use serde_json::Value;
@@ -53,6 +55,8 @@ pub(super) struct Desk {
     pub(super) watched: Watched,
     pub(super) news: broadcast::Sender<News>,
     pub(super) batches: mpsc::Sender<Vec<SignedOperation>>,
+    /// Whether the journal was begun by this process.
+    pub(super) is_new: bool,
 }
 
 /// Answers that wait for the disk.
@@ -128,11 +132,33 @@ impl Desk {
                 self.venue.settle(operation, height, &outcome);
             }
             Input::View(view) => {
-                if let Err(error) = self.venue.see(&view) {
+                if self.venue.market().is_none() {
+                    self.judge_start(&view);
+                }
+                if let Err(error) = self.venue.see(&view, now_ms) {
                     warn!(height = view.height.0, %error, "what the chain certified makes no market");
                 }
             }
             Input::Tick => {}
+        }
+    }
+
+    /// Tells the operator what the first view shows to be amiss.
+    fn judge_start(&self, view: &View) {
+        let account = self.venue.account();
+        let mut entries = view.entries.iter();
+        let own = entries.find(|(key, _)| *key == EntryKey::Account(account));
+        match own.and_then(|(_, bytes)| Account::from_bytes(bytes).ok()) {
+            None => warn!(
+                %account,
+                "the venue has no account on the market: `quorate tx create-account` opens it, if this is the right key"
+            ),
+            Some(own) if self.is_new && own.venue_sequence > 0 => warn!(
+                batches = own.venue_sequence,
+                "the journal is new, and this venue has traded before: earlier orders, nonces and reports are not known. If that \
+                 journal is still there, stop, and name its data_dir"
+            ),
+            Some(_) => {}
         }
     }
 

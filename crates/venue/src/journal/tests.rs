@@ -178,3 +178,16 @@ fn many_trades_make_no_state_that_cannot_be_read() {
     assert_eq!(desk.state.trades.len(), PAST_FILLS_MAX);
     assert!(desk.state.trades[&1].end.is_some(), "a late end too");
 }
+
+#[test]
+fn numbers_ascend_though_a_journal_was_lost() {
+    let after_a_trade = |now_ms| {
+        let mut desk = Desk::open(MemoryDisk::new());
+        desk.state = desk.journal.begin(now_ms).unwrap();
+        desk.trade(1);
+        assert_eq!(Desk::open(desk.disk.clone()).state, desk.state);
+        (desk.state.count, desk.state.reports)
+    };
+    let (lost, next) = (after_a_trade(5_000), after_a_trade(5_001));
+    assert!(next.0 > lost.0 && next.1 > lost.1, "{lost:?}, {next:?}");
+}

@@ -2,7 +2,7 @@
 
 use quorate_margin::Terms;
 use quorate_settlement::{BudgetKey, Life, Market, SignedOrder};
-use quorate_types::{AccountId, Hash32, InstrumentId};
+use quorate_types::{AccountId, Hash32, InstrumentId, RejectCode};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -393,7 +393,7 @@ pub struct Ticker {
     /// The underlying's price.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index_price: Option<String>,
-    /// `open`, or `halted` while a jump of the price waits to be confirmed.
+    /// `open`; `listed` before it trades, `expired` after; `halted` while a jump waits to be confirmed; `stale` without a fresh price.
     pub state: String,
 }
 
@@ -401,12 +401,19 @@ impl Ticker {
     /// Of an instrument, if it is known.
     #[must_use]
     pub fn of(market: &Market, id: InstrumentId) -> Option<Self> {
-        let feed = market.feed(market.instrument(id)?.feed)?;
-        let is_halted = feed.halt.is_some();
+        let instrument = market.instrument(id)?;
+        let feed = market.feed(instrument.feed)?;
+        let state = match (instrument.life, feed.fresh_round(market.clock().now_ms)) {
+            (Life::Listed, _) => "listed",
+            (Life::Trading, Ok(_)) => "open",
+            (Life::Trading, Err(RejectCode::Halted)) => "halted",
+            (Life::Trading, Err(_)) => "stale",
+            (Life::Expired | Life::Settled { .. } | Life::Purged, _) => "expired",
+        };
         Some(Self {
             mark_price: crate::copy::mark(market, id).map(decimal),
             index_price: feed.last.as_ref().map(|last| decimal(last.price)),
-            state: if is_halted { "halted" } else { "open" }.to_owned(),
+            state: state.to_owned(),
         })
     }
 }

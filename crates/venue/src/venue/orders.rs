@@ -7,7 +7,9 @@ use quorate_types::{AccountId, DomainTag, Hash32, InstrumentId, RejectCode};
 
 use super::Venue;
 use crate::copy;
-use crate::limits::{ACCOUNTS_MAX, OPEN_FILLS_MAX, ORDERS_MAX, ORDERS_OF_ACCOUNT_MAX};
+use crate::limits::{
+    ACCOUNTS_MAX, OPEN_FILLS_MAX, ORDERS_MAX, ORDERS_OF_ACCOUNT_MAX, VIEW_LIFE_MS,
+};
 use crate::record::Record;
 use crate::refusal::{Refusal, Why};
 use crate::trade::Trade;
@@ -62,6 +64,11 @@ impl Venue {
         if meets && manner == Manner::PostOnly {
             let price = book.and_then(|book| book.best(!order.is_buy)).unwrap_or(0);
             return Err(Refusal::WouldTrade { price });
+        }
+        // The copy's clock stands still, so its price never grows stale.
+        let is_old = |(_, seen_ms)| now_ms.saturating_sub(seen_ms) > VIEW_LIFE_MS;
+        if meets && self.seen.is_none_or(is_old) {
+            return Err(Refusal::NotReady);
         }
         if meets && self.state.trades_under_way() >= OPEN_FILLS_MAX {
             return Err(Refusal::Busy);

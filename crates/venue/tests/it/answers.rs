@@ -5,10 +5,11 @@ use quorate_settlement::{Account, Body, BudgetKey, Expiry, Order};
 use quorate_types::{
     ChainId, Encode, EntryKey, FeedId, IdentityKey, InstrumentId, RejectCode, ShardId,
 };
-use quorate_venue::message::lines;
+use quorate_venue::limits::VIEW_LIFE_MS;
+use quorate_venue::message::{Ticker, lines};
 use quorate_venue::{Manner, Refusal, Why};
 
-use super::world::{ADA, BOB, NOW_MS, ONE, VENUE, World};
+use super::world::{ADA, BOB, NOW_MS, ONE, PERPETUAL, VENUE, World};
 
 #[test]
 fn orders_that_cannot_be_filled_are_refused_with_their_reason() {
@@ -170,6 +171,49 @@ fn what_time_or_its_owner_on_the_chain_has_ended_leaves_the_book() {
 }
 
 #[test]
+fn a_venue_that_does_not_hear_the_chain_matches_nothing() {
+    let mut world = World::new();
+    world.place(ADA, 3, 2_000, Manner::Limit).unwrap();
+    let same = world.view();
+    world.pass(VIEW_LIFE_MS);
+    world.venue.see(&same, world.now_ms).unwrap();
+    assert_eq!(
+        world.place(BOB, -1, 2_000, Manner::Limit).unwrap().filled,
+        1
+    );
+    world.pass(1);
+    let refused = world.place(BOB, -1, 2_000, Manner::Limit);
+    assert_eq!(refused, Err(Refusal::NotReady));
+    assert_eq!(
+        world.place(BOB, -1, 2_001, Manner::Limit).unwrap().resting,
+        1
+    );
+    world.see();
+    assert_eq!(
+        world.place(BOB, -1, 2_000, Manner::Limit).unwrap().filled,
+        1
+    );
+}
+
+#[test]
+fn the_ticker_says_why_nothing_trades() {
+    let mut world = World::new();
+    let state = |world: &World, id| Ticker::of(&world.market, id).unwrap().state;
+    assert_eq!(state(&world, PERPETUAL), "open");
+    world.pass(world.market.feed(ETH_FEED).unwrap().age_most_ms + 1);
+    assert_eq!(state(&world, PERPETUAL), "stale");
+    world.price(4_000 * ONE);
+    assert_eq!(state(&world, PERPETUAL), "halted");
+    world.price(2_000 * ONE);
+    assert_eq!(state(&world, PERPETUAL), "open");
+
+    let future = InstrumentId(2);
+    world.list_future(future, world.now_ms + 1_000);
+    world.pass(1_001);
+    assert_eq!(state(&world, future), "expired");
+}
+
+#[test]
 fn more_lots_than_a_market_can_count_do_not_rest_outside_the_band() {
     let mut world = World::new();
     for _ in 0..3 {
@@ -197,7 +241,7 @@ fn a_client_with_the_key_of_the_other_side_holds_up_nobody() {
         (EntryKey::Account(squatter.id()), squatter.to_bytes()),
         (EntryKey::Budget(key(squatter.id())), line.to_bytes()),
     ]);
-    world.venue.see(&view).unwrap();
+    world.venue.see(&view, world.now_ms).unwrap();
     world.place(ADA, 1, 2_000, Manner::Limit).unwrap();
     assert!(!world.venue.has_line(squatter.id()), "it cannot log in");
 }

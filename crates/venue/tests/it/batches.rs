@@ -35,7 +35,7 @@ fn a_venue_that_starts_beside_a_lagging_validator_uses_no_number_twice() {
         let first = trade(&mut world);
         settle(&mut world, &first[0]);
         world.crash(0);
-        world.venue.see(&old).unwrap();
+        world.venue.see(&old, world.now_ms).unwrap();
         assert_eq!(trade(&mut world).len(), unheard, "no new one");
         world.see();
         let second = world.effects().batches;

@@ -58,7 +58,7 @@ pub(crate) struct World {
     pub(crate) disk: MemoryDisk,
     journal: Journal<MemoryDisk>,
     pub(crate) venue: Venue,
-    now_ms: u64,
+    pub(crate) now_ms: u64,
 }
 
 impl World {
@@ -157,6 +157,11 @@ impl World {
         self.ask(&[], body).unwrap();
     }
 
+    pub(crate) fn list_future(&mut self, instrument: InstrumentId, expiry_ms: u64) {
+        let listing = listing_of(instrument, ETH_FEED, Terms::Future { expiry_ms });
+        self.ask(&[], self.setting.list(listing)).unwrap();
+    }
+
     /// Gives somebody a lot on another feed, which halts.
     pub(crate) fn strand(&mut self, who: usize) {
         let (instrument, price) = (InstrumentId(2), 60_000 * ONE);
@@ -193,7 +198,7 @@ impl World {
     /// The venue learns the state of the chain as far as it concerns its clients.
     pub(crate) fn see(&mut self) {
         let view = self.view();
-        self.venue.see(&view).unwrap();
+        self.venue.see(&view, self.now_ms).unwrap();
     }
 
     pub(crate) fn view(&self) -> View {
