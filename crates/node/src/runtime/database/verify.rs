@@ -7,7 +7,8 @@ use quorate_store::tables::Tables;
 use quorate_store::wal::{self, Position, Recovered, WalError, WalReader};
 use quorate_sync::CommitRecord;
 use quorate_types::{
-    BlockId, BlockRef, Decode, Encode, Header, Height, Outcome, Reader, blocks_root, merkle_root,
+    BlockId, BlockRef, Decode, Encode, Header, Height, Outcome, Reader, Receipt, blocks_root,
+    merkle_root,
 };
 use quorate_validator::Logged;
 
@@ -319,10 +320,7 @@ fn receipts(tables: &Tables, restored: &Restored, progress: Progress<'_>) -> Res
         }
         let stored = tables.get(RECEIPTS, &height.0.to_be_bytes())?;
         let stored = stored.ok_or(Fault::NoReceipts { height })?;
-        let receipts = decode_receipts(&stored).map_err(NodeError::stored("receipts"))?;
-        if merkle_root(receipts.iter().map(Encode::to_bytes)) != header.receipts_root {
-            return Err(Fault::Receipts { height });
-        }
+        let receipts = receipts_under(&header, &stored)?;
         for (index, receipt) in (0..).zip(&receipts) {
             let places = outcomes::places(tables, &receipt.transaction)?;
             let here = |place: &&Place| (place.height, place.index) == (height, index);
@@ -345,10 +343,41 @@ fn receipts(tables: &Tables, restored: &Restored, progress: Progress<'_>) -> Res
             count: outcomes.abs_diff(named),
         });
     }
+    let earlier = before_joining(tables, floor)?;
+    let since = (head >= floor).then(|| format!("heights {floor} to {head}"));
+    let before = (earlier > 0).then(|| format!("{earlier} from before it joined"));
+    let note: Vec<_> = since.into_iter().chain(before).collect();
     Ok(Good {
-        checked,
-        note: (head >= floor).then(|| format!("heights {floor} to {head}")),
+        checked: checked + earlier,
+        note: (!note.is_empty()).then(|| note.join(", and ")),
     })
+}
+
+/// Receipts below a point at which the validator has joined are handed out until they are pruned. Gives how many there are.
+fn before_joining(tables: &Tables, floor: Height) -> Result<u64, Fault> {
+    let mut checked = 0;
+    if floor.0 <= Floor::dropped(tables)?.0.max(1) {
+        return Ok(checked);
+    }
+    tables.each(RECEIPTS, |key, stored| {
+        let height = key.try_into().map(u64::from_be_bytes).map(Height);
+        if let Some(height) = height.ok().filter(|height| *height < floor) {
+            let header = stored_header(tables, height)?;
+            let header = header.ok_or(NodeError::MissingHeight(height))?;
+            checked += receipts_under(&header, stored)?.len() as u64;
+        }
+        Ok::<_, Fault>(())
+    })?;
+    Ok(checked)
+}
+
+fn receipts_under(header: &Header, stored: &[u8]) -> Result<Vec<Receipt>, Fault> {
+    let receipts = decode_receipts(stored).map_err(NodeError::stored("receipts"))?;
+    if merkle_root(receipts.iter().map(Encode::to_bytes)) != header.receipts_root {
+        let height = header.height;
+        return Err(Fault::Receipts { height });
+    }
+    Ok(receipts)
 }
 
 /// Each withdrawal must be under its header, and be found by its number and by its transaction.

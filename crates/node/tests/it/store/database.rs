@@ -216,6 +216,24 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
     assert!(matches!(fault, Fault::Chain { height: Height(8) }));
+    let joined = |batch: &mut Batch| {
+        batch.put(Table("pruned"), "receipts", (state + 1).to_be_bytes());
+    };
+    let copy = changed(&committee, "joined", |batch, _| joined(batch));
+    assert_eq!(
+        checked(&verify(&committee, &copy).unwrap(), Part::Receipts),
+        5
+    );
+    let copy = changed(&committee, "joined-changed", |batch, tables| {
+        joined(batch);
+        let header = tables.get(Table("headers"), &key).unwrap().unwrap();
+        let mut header = Header::from_bytes(&header).unwrap();
+        header.receipts_root.0[0] ^= 1;
+        batch.put(PLACE, "lowest", Height(8).to_bytes());
+        batch.put(Table("headers"), key, header.to_bytes());
+    });
+    let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
+    assert!(matches!(fault, Fault::Receipts { height: Height(7) }));
     let copy = changed(&committee, "receipts", |batch, tables| {
         let other = tables.get(Table("receipts"), &key).unwrap().unwrap();
         let paid = tables.range(
