@@ -3,6 +3,7 @@
 mod next;
 mod seat;
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use anyhow::{Context, anyhow, ensure};
@@ -385,7 +386,8 @@ fn seat(args: &SeatArgs, json: bool) -> Result<(), Failure> {
             (
                 "consent",
                 format!(
-                    "by the validator that has this share, or names it as next_share_keystore, from {}",
+                    "by the validator that has this share, or names it as next_share_keystore, from {}; under rules 1 nobody is \
+                     asked, and this word cannot be taken back",
                     consent.display()
                 ),
             ),
@@ -420,7 +422,20 @@ async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<(), Failure
     let genesis = genesis_file::read(&args.next.genesis).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
     let trust = Trust::from_genesis(&genesis, args.next.genesis.display().to_string())?;
-    if let (Some(term), _) = look(&client, &trust).await?
+    let (term, _) = look(&client, &trust).await?;
+    let present = rules(&client, &trust).await?.number;
+    let sits = term
+        .as_ref()
+        .map_or(genesis.epoch, |term| term.committee.epoch());
+    // Whoever runs a turn again is refused in many words, none of which says that it is done.
+    let told = |failure: Failure| match sits.0.saturating_add(1).cmp(&args.next.epoch) {
+        Ordering::Greater => {
+            failure.context(format!("epoch {sits} sits already, under rules {present}"))
+        }
+        Ordering::Less => failure.context(format!("epoch {sits} sits")),
+        Ordering::Equal => failure,
+    };
+    if let Some(term) = term
         && !matches!(
             checked.transcript.definition.purpose,
             Purpose::Reshare { .. }
@@ -431,9 +446,8 @@ async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<(), Failure
             "{} is about the chain's first committee, which sits no more: take the transcript of the last resharing",
             args.next.transcript.display()
         );
-        return Err(Failure::new(Kind::File, error));
+        return Err(told(Failure::new(Kind::File, error)));
     }
-    let present = rules(&client, &trust).await?.number;
     next.rules = lowest(&seats, present)?.min(args.rules.unwrap_or(RulesNumber::NEWEST));
     let shares = seats.iter().filter_map(|seat| seat.share(next.rules));
     let shares: Vec<(ValidatorIndex, Signature)> = shares.collect();
@@ -445,7 +459,8 @@ async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<(), Failure
     next.signature = combined.signature;
 
     let beacon = args.beacon.as_deref();
-    let committee = hand_over(endpoint, &genesis, &next, beacon).await?;
+    let committee = hand_over(endpoint, &genesis, &next, beacon).await;
+    let committee = committee.map_err(told)?;
     let newest = seats.iter().map(Seat::highest).max();
     let holds_back = |seat: &&Seat| seat.highest() == next.rules && newest > Some(next.rules);
     let holding = seats.iter().filter(holds_back).map(|seat| seat.member);

@@ -19,6 +19,7 @@ use crate::log;
 use crate::supervisor::Supervisor;
 
 const NO_SHARE: &str = "this validator has no share (a newcomer waits for one with --stand-by; a member that has lost its own, with --lost-disk)";
+const OTHER_SHARE: &str = "After a turn by hand, name the new share as next_share_keystore. `quorate doctor` says whose share this is";
 const BY_OPERATOR: &str = "the operator asked for it";
 
 pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
@@ -198,7 +199,12 @@ async fn run_once(
         let kind = kind_of(&error, Kind::Start);
         let data_dir = config.data_dir.display();
         let story = format!("the validator with its data in {data_dir} cannot start");
-        Failure::new(kind, anyhow!(error).context(story))
+        let lacks = matches!(error, NodeError::Keys(_)) && share::lacks(config);
+        let failure = Failure::new(kind, anyhow!(error).context(story));
+        match lacks {
+            true => failure.advise(OTHER_SHARE.to_owned()),
+            false => failure,
+        }
     })?;
     let addresses = node.addresses();
     info!(

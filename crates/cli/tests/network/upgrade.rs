@@ -79,6 +79,11 @@ fn turn(committee: &Committee, epoch: &str) -> u64 {
     }
     let turned = run(committee, &[&turn[..], &next].concat());
     assert_eq!(turned["rules"], 2);
+    let mut again = quorate(&[&turn[..], &next].concat());
+    let again = again.current_dir(committee.path("")).output().unwrap();
+    let story = String::from_utf8(again.stderr).unwrap();
+    let done = format!("epoch {epoch} sits already, under rules 2");
+    assert!(story.contains(&done), "{story}");
     turned["after_height"].as_u64().unwrap()
 }
 
