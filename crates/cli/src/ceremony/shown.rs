@@ -7,7 +7,9 @@ use quorate_console::output;
 use quorate_dkg::{Ceremony, ChainPlan, Definition, Enrolment, Purpose};
 use serde::Serialize;
 
-use crate::commands::genesis::{ShownAllocation, ShownRounds, execution, first_balances};
+use crate::commands::genesis::{
+    ShownAllocation, ShownMarket, ShownRounds, execution, first_balances,
+};
 
 /// A definition, verified.
 #[derive(Serialize)]
@@ -42,6 +44,8 @@ struct ShownPlan {
     first_balances: Vec<ShownAllocation>,
     #[serde(skip_serializing_if = "Option::is_none")]
     rounds: Option<ShownRounds>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    market: Option<ShownMarket>,
 }
 
 /// An enrolment, verified.
@@ -196,6 +200,7 @@ impl ShownPlan {
             fee_asset: plan.fee_asset.0,
             first_balances: plan.allocations.iter().map(ShownAllocation::new).collect(),
             rounds: plan.rounds.as_ref().map(ShownRounds::new),
+            market: plan.market.as_ref().map(ShownMarket::new),
         }
     }
 
@@ -220,6 +225,7 @@ impl ShownPlan {
         ]);
         text.push_str(&first_balances(&self.first_balances));
         text.extend(self.rounds.as_ref().map(ShownRounds::text));
+        text.extend(self.market.as_ref().map(ShownMarket::text));
         text
     }
 }

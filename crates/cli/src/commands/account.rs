@@ -5,7 +5,7 @@ use quorate_console::failure::Failure;
 use quorate_console::output;
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
-use quorate_settlement::Holds;
+use quorate_settlement::{Holds, Status};
 use quorate_types::{Account, AccountId, AssetId, EntryKey, Height};
 use serde::Serialize;
 
@@ -24,6 +24,9 @@ struct Shown {
     /// Behind positions on a market.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     collateral: Vec<ShownBalance>,
+    /// What only an account of a market has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    market: Option<ShownTrading>,
     /// Held for atomic transactions that other shards decide.
     held: Vec<ShownBalance>,
     /// How many holds were made and ended.
@@ -45,6 +48,7 @@ impl Shown {
             sub: None,
             free: Vec::new(),
             collateral: Vec::new(),
+            market: None,
             held: Vec::new(),
             lock_version: 0,
             lanes: Vec::new(),
@@ -79,9 +83,66 @@ impl Shown {
             sub: Some(account.sub),
             free: account.free.iter().map(ShownBalance::new).collect(),
             collateral: collateral.map(ShownBalance::new).collect(),
+            market: Some(ShownTrading::new(account)),
             lanes: account.lanes.iter().map(ShownLane::new).collect(),
             ..self
         }
+    }
+}
+
+#[derive(Serialize)]
+struct ShownTrading {
+    /// `active`, `called`, `liquidating` or `closed`.
+    status: &'static str,
+    /// The round from which it may be liquidated, or is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    liquidation_round: Option<u64>,
+    debt_atoms: String,
+    positions: Vec<ShownPosition>,
+}
+
+#[derive(Serialize)]
+struct ShownPosition {
+    instrument: u32,
+    /// Negative if short.
+    lots: i64,
+}
+
+impl ShownTrading {
+    fn new(account: &quorate_settlement::Account) -> Self {
+        let (status, liquidation_round) = match account.status {
+            Status::Active => ("active", None),
+            Status::Called { deadline } => ("called", Some(deadline.0)),
+            Status::Liquidating { since } => ("liquidating", Some(since.0)),
+            Status::Closed => ("closed", None),
+        };
+        let positions = account.positions.iter().map(|(id, held)| ShownPosition {
+            instrument: id.0,
+            lots: held.lots,
+        });
+        Self {
+            status,
+            liquidation_round,
+            debt_atoms: account.debt.to_string(),
+            positions: positions.collect(),
+        }
+    }
+
+    fn text(&self) -> String {
+        let mut text = format!("status     {}", self.status);
+        if let Some(round) = self.liquidation_round {
+            text.push_str(&format!(", liquidation from round {round} on"));
+        }
+        if self.debt_atoms != "0" {
+            text.push_str(&format!(", owes {} atoms of quote", self.debt_atoms));
+        }
+        text.push('\n');
+        for ShownPosition { instrument, lots } in &self.positions {
+            text.push_str(&format!(
+                "position   {lots} lots of instrument {instrument}\n"
+            ));
+        }
+        text
     }
 }
 
@@ -253,6 +314,7 @@ fn text(shown: &Shown) -> String {
             balance.text()
         ));
     }
+    text.extend(shown.market.as_ref().map(ShownTrading::text));
     for lane in &shown.lanes {
         text.push_str(&format!(
             "lane {:<5} next sequence {}\n",

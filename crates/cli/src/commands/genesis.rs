@@ -1,5 +1,7 @@
 //! `quorate genesis`.
 
+mod market;
+
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
@@ -20,6 +22,7 @@ use quorate_types::{
 };
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::market::ShownMarket;
 use crate::args::{ChainArgs, GenesisCommand, GenesisNewArgs};
 use crate::owner::{NOBODYS, can_be_owned};
 
@@ -60,6 +63,8 @@ struct Shown {
     first_balances: Vec<ShownAllocation>,
     #[serde(skip_serializing_if = "Option::is_none")]
     rounds: Option<ShownRounds>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    market: Option<ShownMarket>,
 }
 
 /// When rounds of randomness are due.
@@ -434,6 +439,7 @@ fn show(file: PathBuf, genesis: &Genesis, json: bool) -> Result<(), Failure> {
             .map(ShownAllocation::new)
             .collect(),
         rounds: ShownRounds::of(genesis),
+        market: genesis.market.as_ref().map(ShownMarket::new),
     };
     output::print(json, &shown, |shown| {
         let mut text = output::list([
@@ -469,6 +475,7 @@ fn show(file: PathBuf, genesis: &Genesis, json: bool) -> Result<(), Failure> {
         ]);
         text.push_str(&first_balances(&shown.first_balances));
         text.extend(shown.rounds.as_ref().map(ShownRounds::text));
+        text.extend(shown.market.as_ref().map(ShownMarket::text));
         text
     })?;
     Ok(())

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use quorate_console::failure::{Failure, Kind};
+use anyhow::Context;
+use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_files::keystore::{Keystore, PublicKey};
 use quorate_settlement::{Account, Body};
 use quorate_types::{AccountId, EntryKey, IdentityKey};
@@ -10,6 +11,8 @@ use quorate_types::{AccountId, EntryKey, IdentityKey};
 use super::market::Market;
 use super::transaction;
 use crate::args::TransactionCommand;
+
+const NO_OPENING: &str = "on a market no payment opens an account: its owner does, for nothing (quorate tx create-account); then pay it with --to";
 
 pub(crate) async fn run(
     command: TransactionCommand,
@@ -19,7 +22,7 @@ pub(crate) async fn run(
     let asked = match &command {
         TransactionCommand::CreateAccount { from_key, signing } => {
             let (sub, owner) = (signing.sub, owner(from_key));
-            owner.map(|owner| (Body::CreateAccount { owner, sub }, from_key, signing))
+            owner.map(|owner| (Some(Body::CreateAccount { owner, sub }), from_key, signing))
         }
         TransactionCommand::Transfer {
             from_key,
@@ -29,9 +32,10 @@ pub(crate) async fn run(
             to_shard: None,
             signing,
             ..
-        } => payee.to.filter(|_| owner(from_key).is_some()).map(|to| {
+        } => owner(from_key).map(|_| {
             let (asset, amount) = (*asset, *amount);
-            (Body::Transfer { to, asset, amount }, from_key, signing)
+            let body = payee.to.map(|to| Body::Transfer { to, asset, amount });
+            (body, from_key, signing)
         }),
         _ => None,
     };
@@ -40,6 +44,7 @@ pub(crate) async fn run(
         let anybody = EntryKey::Account(AccountId([0; 32]));
         match market.entry::<Account>(&anybody).await {
             Ok(_) => {
+                let body = body.context(NO_OPENING).or_fail(Kind::Usage)?;
                 let shown = market.carry_out(body, from_key, signing).await?;
                 return transaction::print(&shown, json);
             }

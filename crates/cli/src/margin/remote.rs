@@ -5,10 +5,12 @@ use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_rpc::settlement::v1::{
-    FeedMargin, GetMarginRequest, GetMarginResponse, PendingOperation, PositionMargin, Scenario,
+    FeedMargin, GetEntryRequest, GetMarginRequest, GetMarginResponse, PendingOperation,
+    PositionMargin, Scenario,
 };
 use quorate_rpc::types::v1::Verdict;
-use quorate_types::AccountId;
+use quorate_settlement::{Clock, Feed};
+use quorate_types::{AccountId, Decode, Encode, EntryKey, FeedId};
 
 use super::plot::{self, Figure, Point};
 use super::shown::{
@@ -29,7 +31,34 @@ pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, S
     let mut settlement = SettlementServiceClient::new(client.channel());
     let answer = settlement.get_margin(within(request, DEADLINE)).await;
     let answer = answer.map_err(|status| client.refused(&status))?;
-    read(&answer.into_inner()).or_fail(Kind::Endpoint)
+    let answer = answer.into_inner();
+    let (mut facts, picture) = read(&answer).or_fail(Kind::Endpoint)?;
+    for (facts, feed) in facts.feeds.iter_mut().zip(&answer.feeds) {
+        // The clock first: a later one could make a round look stale that has a successor.
+        let clock: Clock = entry(&client, EntryKey::Clock).await?;
+        let feed: Feed = entry(&client, EntryKey::Feed(FeedId(feed.feed()))).await?;
+        facts.out = feed
+            .fresh_round(clock.now_ms)
+            .err()
+            .map(|code| code.to_string());
+    }
+    Ok((facts, picture))
+}
+
+/// An entry that every market has. Like all else here, it is the validator's word.
+async fn entry<T: Decode>(client: &Client, key: EntryKey) -> Result<T, Failure> {
+    let request = GetEntryRequest {
+        key: key.to_bytes().into(),
+        height: None,
+    };
+    let mut settlement = SettlementServiceClient::new(client.channel());
+    let answer = settlement.get_entry(within(request, DEADLINE)).await;
+    let value = answer
+        .map_err(|status| client.refused(&status))?
+        .into_inner()
+        .value;
+    let value = value.ok_or_else(|| client.incomplete("entry"))?;
+    T::from_bytes(&value).or_fail(Kind::Endpoint)
 }
 
 fn read(answer: &GetMarginResponse) -> anyhow::Result<(Facts, String)> {
@@ -64,6 +93,7 @@ fn feed_facts(feed: &FeedMargin, pending: &[PendingOperation]) -> anyhow::Result
     Ok(FeedFacts {
         feed: format!("feed {}", feed.feed()),
         price: price(feed.price),
+        out: None,
         binding: scenario_facts(binding)?,
         scenarios,
         positions: all(&feed.positions, position_facts)?,

@@ -34,6 +34,9 @@ pub(super) struct Facts {
 pub(super) struct FeedFacts {
     pub(super) feed: String,
     pub(super) price: String,
+    /// Why nothing can rest on the price, on a running market.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) out: Option<String>,
     /// The scenario that binds.
     pub(super) binding: ScenarioFacts,
     pub(super) positions: Vec<PositionFacts>,
@@ -107,7 +110,16 @@ impl Facts {
     }
 
     pub(super) fn text(&self) -> String {
-        let mut text = format!("{}\n\n", self.meaning());
+        let mut text = format!("{}\n", self.meaning());
+        for FeedFacts { feed, out, .. } in &self.feeds {
+            if let Some(why) = out {
+                let _ = writeln!(
+                    text,
+                    "But {feed} is out ({why}): until it is back the account neither trades nor is called."
+                );
+            }
+        }
+        text.push('\n');
         text += &output::list([
             ("R, initial, pending at its worst", self.robust.clone()),
             ("M, initial, nothing pending", self.surplus.clone()),
@@ -177,6 +189,7 @@ impl FeedFacts {
         Ok(Self {
             feed: feed.name.clone(),
             price: price(feed.market.price()),
+            out: None,
             binding: scenario((of.scenario, &(of.settled, of.pending)))?,
             positions: positions.collect::<anyhow::Result<_>>()?,
             operations: operations.collect(),

@@ -239,6 +239,13 @@ fn a_market_starts_from_its_settings() {
     assert_eq!(made["execution"], "market");
     let shown = desk.run(&["genesis", "show", "good.json", "--json"]).json();
     assert_eq!(shown["chain_id"], made["chain_id"]);
+    assert_eq!(shown["market"]["oracles"][0]["key"], devnet["group_key"]);
+    let bridge = format!("{} makes deposits", text(&devnet["group_key"]));
+    assert!(
+        desk.run(&["genesis", "show", "good.json"])
+            .out
+            .contains(&bridge)
+    );
     run(&desk, &with_market("bad.json", ["0:8", "1:8"])).fails(3, &["decimals"]);
     desk.write("market.toml", "quote = 0\nbridge = 5", 0o644);
     run(&desk, &with_market("bad.json", ["0:6", "1:8"])).fails(3, &["market.toml", "bridge"]);
