@@ -93,9 +93,10 @@ fn messages() -> Vec<Message> {
 }
 
 fn records() -> Vec<Record> {
+    let unsaid = messages().pop().map(Record::Unsaid);
     let messages = messages().into_iter().take(2).map(Record::Outgoing);
     let body = Record::Body(GENESIS.dealings[2].clone());
-    messages.chain([body]).collect()
+    messages.chain([body]).chain(unsaid).collect()
 }
 
 fn agreement_messages() -> Vec<agreement::Message> {
