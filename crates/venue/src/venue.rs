@@ -145,10 +145,13 @@ impl Venue {
                 let _ = copy.fill(&due.fill);
             }
         }
+        self.seen = Some(match self.seen {
+            // How long the chain has stood at the first one, only its own clock tells.
+            None => (view.height, now_ms.min(copy.clock().now_ms)),
+            Some((height, _)) if height < view.height => (view.height, now_ms),
+            Some(seen) => seen,
+        });
         self.copy = Some(copy);
-        if self.seen.is_none_or(|(height, _)| height < view.height) {
-            self.seen = Some((view.height, now_ms));
-        }
         self.give_up(view.height, numbers);
         self.close_overdue();
         Ok(())

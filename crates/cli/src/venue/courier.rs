@@ -21,7 +21,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval};
 use tonic::Streaming;
-use tracing::{debug, warn};
+use tracing::debug;
 
 use super::desk::Input;
 use super::endpoints::{Endpoints, STALL, whole};
@@ -49,8 +49,7 @@ pub(super) struct Courier {
 impl Courier {
     pub(super) async fn run(mut self) {
         while let Err(failure) = self.serve().await {
-            warn!("{failure}");
-            self.endpoints.give_up().await;
+            self.endpoints.give_up(&failure).await;
         }
     }
 

@@ -6,9 +6,12 @@ use anyhow::anyhow;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
 use tokio::time::{Instant, timeout};
+use tracing::warn;
 
 /// How long to leave validators alone after one failed.
 const PAUSE: Duration = Duration::from_millis(250);
+/// Least time between two warnings.
+const TELL_EVERY: Duration = Duration::from_secs(10);
 /// How long one may answer and bring nothing.
 pub(super) const STALL: Duration = Duration::from_secs(30);
 
@@ -20,6 +23,8 @@ pub(super) struct Endpoints {
     client: Option<Client>,
     /// When it was taken, or was last of use.
     useful: Instant,
+    /// When a failure was last told of.
+    told: Option<Instant>,
 }
 
 impl Endpoints {
@@ -29,6 +34,7 @@ impl Endpoints {
             failed: 0,
             client: None,
             useful: Instant::now(),
+            told: None,
         }
     }
 
@@ -58,8 +64,12 @@ impl Endpoints {
         Ok(client)
     }
 
-    /// Goes over to the next one, after a moment.
-    pub(super) async fn give_up(&mut self) {
+    /// Goes over to the next one, after a moment. While all fail, the log does not have each try.
+    pub(super) async fn give_up(&mut self, failure: &Failure) {
+        if self.told.is_none_or(|told| told.elapsed() >= TELL_EVERY) {
+            self.told = Some(Instant::now());
+            warn!("going on to the next of `endpoints`: {failure}");
+        }
         (self.client, self.failed) = (None, self.failed.wrapping_add(1));
         tokio::time::sleep(PAUSE).await;
         self.useful = Instant::now();
@@ -92,7 +102,7 @@ mod tests {
         endpoints.useful -= STALL;
         let failure = endpoints.note(false, "height").unwrap_err();
         assert_eq!(failure.to_string(), "first has shown no height for 30s");
-        endpoints.give_up().await;
+        endpoints.give_up(&failure).await;
         endpoints.note(false, "height").unwrap();
         assert_eq!(endpoints.name(), "second");
     }

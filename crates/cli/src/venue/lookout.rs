@@ -17,7 +17,6 @@ use quorate_types::{
 use quorate_venue::View;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
-use tracing::warn;
 
 use super::desk::Input;
 use super::endpoints::{Endpoints, whole};
@@ -52,10 +51,7 @@ impl Lookout {
                         return;
                     }
                 }
-                Err(failure) => {
-                    warn!("{failure}");
-                    self.endpoints.give_up().await;
-                }
+                Err(failure) => self.endpoints.give_up(&failure).await,
             }
             let _ = timeout(EVERY, self.watched.wanted.notified()).await;
         }

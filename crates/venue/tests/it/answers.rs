@@ -184,6 +184,11 @@ fn a_venue_that_does_not_hear_the_chain_matches_nothing() {
     world.pass(1);
     let refused = world.place(BOB, -1, 2_000, Manner::Limit);
     assert_eq!(refused, Err(Refusal::NotReady));
+    world.effects();
+    world.crash(1);
+    world.venue.see(&same, world.now_ms).unwrap();
+    let restarted = world.place(BOB, -1, 2_000, Manner::Limit);
+    assert_eq!(restarted, Err(Refusal::NotReady));
     assert_eq!(
         world.place(BOB, -1, 2_001, Manner::Limit).unwrap().resting,
         1

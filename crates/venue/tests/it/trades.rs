@@ -117,8 +117,8 @@ fn what_the_market_refuses_by_then_fails_with_its_code_and_others_do_not() {
 fn no_order_is_matched_that_may_expire_on_its_way() {
     let mut world = World::new();
     let view = *world.venue.market().unwrap().clock();
-    // The view is ten seconds old.
-    let now_ms = view.now_ms + 10_000;
+    // The view is five seconds old.
+    let now_ms = view.now_ms + 5_000;
     let mut place = |who, lots, expires, now_ms| {
         let order = Order {
             expires,
