@@ -104,7 +104,7 @@ pub const KEYS: &[Key] = &[
     ),
     key(
         "sync.behind_heights",
-        "so many certified heights behind a peer, a validator joins at the newest state instead of fetching every block; at \
+        "so many certified heights behind f + 1 peers, a validator joins at the newest state instead of fetching every block; at \
          least 256",
     ),
     key(

@@ -124,7 +124,7 @@ pub(crate) struct Shared {
     pub(crate) drawn: Drawn,
     /// What proves that a peer's point, or certificate, is the committee's.
     pub(crate) trust: Trust,
-    /// How many heights behind a peer this node joins at the tip.
+    /// How many heights behind f + 1 peers this node joins at the tip.
     pub(crate) behind_heights: u64,
     pub(crate) tables: Arc<Tables>,
     pub(crate) pool: Mutex<Pool>,
