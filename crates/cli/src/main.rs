@@ -12,6 +12,7 @@ mod ceremony;
 mod commands;
 mod ethereum;
 mod identity;
+mod identity_lock;
 mod log;
 mod margin;
 mod owner;

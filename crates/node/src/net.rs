@@ -21,7 +21,6 @@ mod in_process;
 mod incoming;
 mod listener;
 mod patience;
-mod probe;
 mod server;
 mod tls;
 mod tracked;
@@ -43,7 +42,6 @@ pub use incoming::{CONNECTIONS_PER_PEER_MAX, PeerIdentity, serve_members, serve_
 pub(crate) use listener::lend_port;
 pub use listener::{ClientListener, SocketFile};
 pub use patience::Patience;
-pub use probe::is_free;
 pub use tls::PeerTls;
 pub use verifier::WrongServer;
 pub use visit::{AddressFault, identity_at};

@@ -15,6 +15,7 @@ use tokio::sync::oneshot;
 use tracing::{error, info};
 
 use crate::args::RunArgs;
+use crate::identity_lock::IdentityLock;
 use crate::log;
 use crate::supervisor::Supervisor;
 
@@ -29,6 +30,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
         .or_fail(Kind::File)?;
     let mut stop = Stop::watch(args.exit_with_parent)?;
     let mut supervisor = Supervisor::find();
+    let _lock = IdentityLock::to_run(&written.identity_keystore)?;
     let mut config = share::locate(written.clone());
     let identity = Secrets::open_newcomer(&config).or_fail(Kind::File)?;
     let mut secrets = with_shares(identity, &config, args.stand_by || args.lost_disk)?;

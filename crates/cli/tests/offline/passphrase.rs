@@ -95,7 +95,7 @@ fn a_link_stays_one_or_is_refused() {
     assert!(desk.path("link.json").is_symlink() && opens(&desk, "link.json", "new"));
 }
 
-const CONFIG: &str = "passphrase_file = \"../passphrase\"\n[listen]\nadmin = \"unix:admin.sock\"\n";
+const CONFIG: &str = "passphrase_file = \"../passphrase\"\n";
 
 /// A folder with an identity and a configuration.
 fn validator(desk: &Desk, folder: &str) {
@@ -121,6 +121,22 @@ fn no_key_store_in_a_validators_folder_is_left_with_the_old_passphrase() {
     }
     let again = change(&desk, &[config, "--passphrase-file=new"]);
     again.fails(3, &["is the old one"]);
+}
+
+#[test]
+fn a_change_and_a_validator_keep_each_other_out() {
+    let desk = Desk::new();
+    validator(&desk, "ada");
+    let config = "--config=ada/validator.toml";
+    let identity = fs::File::open(desk.path("ada/identity.json")).unwrap();
+    identity.lock().unwrap();
+    desk.run(&["run", config]).fails(17, &["is being changed"]);
+    identity.lock_shared().unwrap();
+    for named in [config, "ada/identity.json"] {
+        change(&desk, &[named]).fails(17, &["nothing was changed", "a validator runs"]);
+    }
+    identity.unlock().unwrap();
+    change(&desk, &[config, config, "ada/identity.json"]).json();
 }
 
 #[test]

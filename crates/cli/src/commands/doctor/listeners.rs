@@ -1,13 +1,14 @@
 //! Whether this validator can listen where its configuration says, or does already.
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
+use std::net::TcpListener;
+use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use quorate_console::client::Client;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
 use quorate_node::database;
-use quorate_node::net::is_free;
 use quorate_rpc::admin::v1::GetStatusRequest;
 use quorate_rpc::common::v1::ErrorReason;
 use quorate_rpc::{metadata_of, reason_of};
@@ -126,4 +127,27 @@ async fn story(config: &Config, known: &Known, reason: ErrorReason) -> Option<St
         && metadata_of(&status, "chain_id") == Some(chain.to_string())
         && metadata_of(&status, "identity") == Some(identity.to_string());
     is_own.then(|| status.message().to_owned())
+}
+
+/// Whether nobody listens there, and this process could.
+fn is_free(address: &ListenAddress) -> io::Result<bool> {
+    match address {
+        ListenAddress::Tcp(address) => match TcpListener::bind(address) {
+            Ok(_) => Ok(true),
+            Err(error) if error.kind() == ErrorKind::AddrInUse => Ok(false),
+            Err(error) => Err(error),
+        },
+        // Binding would make a file.
+        ListenAddress::Unix(path) => match UnixStream::connect(path) {
+            Ok(_) => Ok(false),
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => Ok(true),
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                let folder = path
+                    .parent()
+                    .filter(|folder| !folder.as_os_str().is_empty());
+                folder.map_or(Ok(true), |folder| std::fs::metadata(folder).map(|_| true))
+            }
+            Err(error) => Err(error),
+        },
+    }
 }

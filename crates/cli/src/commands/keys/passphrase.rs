@@ -16,6 +16,7 @@ use serde::Serialize;
 
 use self::validator::Validator;
 use crate::args::NewPassphraseArgs;
+use crate::identity_lock::IdentityLock;
 
 const UNCHANGED: &str = "nothing was changed";
 
@@ -43,9 +44,9 @@ struct Found {
 
 /// Nothing is written before all key stores were opened, and none before the new passphrase is on the disk.
 pub(super) fn run(args: &NewPassphraseArgs, json: bool) -> Result<(), Failure> {
-    let validators = args.config.iter().map(|file| Validator::stopped(file));
-    let validators: Result<Vec<_>, _> = validators.collect();
-    let validators = validators.map_err(|failure| failure.context(UNCHANGED))?;
+    let validators = args.config.iter().map(|file| Validator::read(file));
+    let validators = validators.collect::<Result<Vec<_>, _>>()?;
+    let _locks = lock(&validators, &args.keystores).map_err(|busy| busy.context(UNCHANGED))?;
     let old = match validators.first() {
         Some(first) => args.passphrase.open_or(first.passphrase_file()),
         None => args.passphrase.open_beside(&args.keystores[0]),
@@ -73,7 +74,19 @@ pub(super) fn run(args: &NewPassphraseArgs, json: bool) -> Result<(), Failure> {
             .context("some key stores may have the new passphrase: keep both, and run the same command again")
             .or_fail(Kind::File)?;
     }
-    print(&found, file, drawn, json)
+    let configured = validators.iter().filter_map(Validator::passphrase_file);
+    print(&found, file, drawn, &configured.collect(), json)
+}
+
+/// Locks each key store once that may be a validator's identity.
+fn lock(validators: &[Validator], named: &[PathBuf]) -> Result<Vec<IdentityLock>, Failure> {
+    let paths = validators.iter().map(Validator::identity);
+    let paths = paths.chain(named.iter().map(PathBuf::as_path));
+    let paths: BTreeSet<_> = paths.filter_map(|path| path.canonicalize().ok()).collect();
+    paths
+        .iter()
+        .map(|path| IdentityLock::to_change(path))
+        .collect()
 }
 
 /// The old passphrase is about to be thrown away: nothing near a validator may still need it.
@@ -167,7 +180,13 @@ fn sync(file: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn print(found: &[Found], file: &Path, drawn: bool, json: bool) -> Result<(), Failure> {
+fn print(
+    found: &[Found],
+    file: &Path,
+    drawn: bool,
+    configured: &BTreeSet<&Path>,
+    json: bool,
+) -> Result<(), Failure> {
     let keystores = found.iter().map(|found| ChangedKeystore {
         file: found.path.display().to_string(),
         already: found.already,
@@ -187,8 +206,15 @@ fn print(found: &[Found], file: &Path, drawn: bool, json: bool) -> Result<(), Fa
             format!("{what:7}  {}\n", keystore.file)
         };
         let lines: String = changed.keystores.iter().map(line).collect();
+        let read_from = |file: &&Path| {
+            let file = file.display();
+            format!(
+                "passphrase_file is {file}: replace that, or name another if others share it.\n"
+            )
+        };
+        let read_from: String = configured.iter().map(read_from).collect();
         format!(
-            "{lines}\nThese open with the passphrase in {} alone: keep a copy of it, and put it where the old one is read.\n\
+            "{lines}\nThese open with the passphrase in {} alone: keep a copy of it.\n{read_from}\
              Copies of a signing key's key store still open with the old one: replace them.\n",
             changed.passphrase_file
         )

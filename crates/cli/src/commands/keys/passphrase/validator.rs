@@ -3,17 +3,16 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::ensure;
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_files::config::Config;
 use quorate_files::keystore;
-use quorate_node::{database, net, share};
+use quorate_node::share;
 
 /// How many folders deep key stores are looked for: `data/keys/founding`.
 const DEPTH: usize = 3;
 
-/// A validator that does not run.
 pub(super) struct Validator {
     config: Config,
     /// Where its configuration and its identity lie.
@@ -21,24 +20,8 @@ pub(super) struct Validator {
 }
 
 impl Validator {
-    /// One that runs would seal its next share with the passphrase that it started with.
-    pub(super) fn stopped(file: &Path) -> Result<Self, Failure> {
+    pub(super) fn read(file: &Path) -> Result<Self, Failure> {
         let config = Config::read(file).or_fail(Kind::File)?;
-        let (directory, admin) = (config.data_dir.display(), &config.listen.admin);
-        let runs = database::in_use(&config.data_dir)
-            .with_context(|| format!("cannot look into {directory}"))
-            .or_fail(Kind::File)?;
-        if runs {
-            let error = anyhow!("a validator runs on {directory}: stop it first");
-            return Err(Failure::new(Kind::Busy, error));
-        }
-        // One that stands by has no store open. Where nobody can listen, nobody does.
-        if net::is_free(admin).is_ok_and(|is_free| !is_free) {
-            let error = anyhow!(
-                "somebody listens on {admin}, as this validator does while it stands by: stop that first"
-            );
-            return Err(Failure::new(Kind::Busy, error));
-        }
         let files = [file, &config.identity_keystore].into_iter();
         let folders = files.filter_map(|file| Some(file.canonicalize().ok()?.parent()?.to_owned()));
         let folders = folders.collect();
@@ -47,6 +30,10 @@ impl Validator {
 
     pub(super) fn passphrase_file(&self) -> Option<&Path> {
         self.config.passphrase_file.as_deref()
+    }
+
+    pub(super) fn identity(&self) -> &Path {
+        &self.config.identity_keystore
     }
 
     /// What may be key stores in its folders, whoever uses them.
@@ -98,11 +85,7 @@ pub(super) fn keystores(
             paths.push(path);
         }
     }
-    paths.extend(
-        validators
-            .iter()
-            .map(|it| it.config.identity_keystore.clone()),
-    );
+    paths.extend(validators.iter().map(|it| it.identity().to_owned()));
     Ok(paths)
 }
 
