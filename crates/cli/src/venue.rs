@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
@@ -25,6 +26,7 @@ use quorate_settlement::Facts;
 use quorate_store::disk::OsDisk;
 use quorate_store::wal::WalError;
 use quorate_types::{AccountId, Blake3, DomainTag, Encode, Genesis, RulesNumber};
+use quorate_venue::limits::VIEW_LIFE_MS;
 use quorate_venue::{Journal, JournalError, State, Venue};
 use serde::Serialize;
 use tokio::net::TcpListener;
@@ -39,7 +41,7 @@ use config::Config;
 use connection::House;
 use courier::Courier;
 use desk::Desk;
-use endpoints::Endpoints;
+use endpoints::{Endpoints, STALL};
 use lookout::Lookout;
 use watched::Watched;
 
@@ -95,7 +97,6 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
     let (desk, inputs) = mpsc::channel(INPUTS);
     let (batches, handed) = mpsc::channel(BATCHES);
     let news = broadcast::Sender::new(NEWS);
-    let endpoints = Endpoints::new(config.endpoints);
     let trust = Arc::new(trust);
     let house = House {
         chain: facts.chain,
@@ -120,7 +121,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         .context("cannot start a thread")?;
     let mut tasks = JoinSet::new();
     let courier = Courier {
-        endpoints: endpoints.clone(),
+        endpoints: Endpoints::new(config.endpoints.clone(), STALL),
         trust: trust.clone(),
         batches: handed,
         desk: desk.clone(),
@@ -130,7 +131,8 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
     };
     tasks.spawn(courier.run());
     let lookout = Lookout {
-        endpoints,
+        // The next one is asked before the venue stops matching.
+        endpoints: Endpoints::new(config.endpoints, Duration::from_millis(VIEW_LIFE_MS / 2)),
         trust,
         genesis: genesis.clone(),
         venue: account,
@@ -273,7 +275,7 @@ async fn listen_to_clients(listener: TcpListener, house: House) {
             }
             Err(error) => {
                 warn!(%error, "cannot take a connection");
-                tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+                tokio::time::sleep(Duration::from_millis(100)).await;
             }
         }
     }

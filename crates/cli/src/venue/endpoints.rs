@@ -10,12 +10,11 @@ use tracing::warn;
 
 /// How long to leave validators alone after one failed.
 const PAUSE: Duration = Duration::from_millis(250);
-/// Least time between two warnings.
+/// Least time between two warnings of one.
 const TELL_EVERY: Duration = Duration::from_secs(10);
 /// How long one may answer and bring nothing.
 pub(super) const STALL: Duration = Duration::from_secs(30);
 
-#[derive(Clone)]
 pub(super) struct Endpoints {
     all: Vec<String>,
     /// How many failed so far: the next one is asked then.
@@ -23,18 +22,21 @@ pub(super) struct Endpoints {
     client: Option<Client>,
     /// When it was taken, or was last of use.
     useful: Instant,
-    /// When a failure was last told of.
-    told: Option<Instant>,
+    /// How long one may be of no use.
+    patience: Duration,
+    /// When a failure of each was last told of.
+    told: Vec<Option<Instant>>,
 }
 
 impl Endpoints {
-    pub(super) fn new(all: Vec<String>) -> Self {
+    pub(super) fn new(all: Vec<String>, patience: Duration) -> Self {
         Self {
+            patience,
+            told: vec![None; all.len()],
             all,
             failed: 0,
             client: None,
             useful: Instant::now(),
-            told: None,
         }
     }
 
@@ -43,10 +45,14 @@ impl Endpoints {
         if goes_on {
             self.useful = Instant::now();
         }
-        if self.useful.elapsed() < STALL {
+        if self.useful.elapsed() < self.patience {
             return Ok(());
         }
-        let error = anyhow!("{} has shown no {what} for {STALL:?}", self.name());
+        let error = anyhow!(
+            "{} has shown no {what} for {:?}",
+            self.name(),
+            self.patience
+        );
         Err(Failure::new(Kind::Endpoint, error))
     }
 
@@ -66,8 +72,9 @@ impl Endpoints {
 
     /// Goes over to the next one, after a moment. While all fail, the log does not have each try.
     pub(super) async fn give_up(&mut self, failure: &Failure) {
-        if self.told.is_none_or(|told| told.elapsed() >= TELL_EVERY) {
-            self.told = Some(Instant::now());
+        let told = &mut self.told[self.failed % self.all.len()];
+        if told.is_none_or(|told| told.elapsed() >= TELL_EVERY) {
+            *told = Some(Instant::now());
             warn!("going on to the next of `endpoints`: {failure}");
         }
         (self.client, self.failed) = (None, self.failed.wrapping_add(1));
@@ -95,7 +102,7 @@ mod tests {
 
     #[tokio::test]
     async fn one_that_brings_nothing_is_left_for_the_next() {
-        let mut endpoints = Endpoints::new(vec!["first".into(), "second".into()]);
+        let mut endpoints = Endpoints::new(vec!["first".into(), "second".into()], STALL);
         endpoints.note(false, "height").unwrap();
         endpoints.useful -= STALL;
         endpoints.note(true, "height").unwrap();
