@@ -8,11 +8,12 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind};
+use quorate_console::tell;
 
 /// Held until it is dropped. There is none on a file that cannot be opened, of which whoever reads it tells, nor where the file system has
 /// no locks.
 pub(crate) struct IdentityLock {
-    _file: Option<File>,
+    file: Option<File>,
 }
 
 impl IdentityLock {
@@ -25,7 +26,12 @@ impl IdentityLock {
     /// For whoever replaces the key store.
     pub(crate) fn to_change(path: &Path) -> Result<Self, Failure> {
         let busy = "a validator runs with it, or its passphrase is being changed: stop that first";
-        Self::take(path, File::try_lock, busy)
+        let lock = Self::take(path, File::try_lock, busy)?;
+        if lock.file.is_none() && path.is_file() {
+            let path = path.display();
+            tell!("warning: {path} cannot be locked: see to it that no validator runs with it");
+        }
+        Ok(lock)
     }
 
     fn take(
@@ -39,7 +45,7 @@ impl IdentityLock {
         {
             match lock(&file) {
                 Ok(()) if is_replaced(&file, path) => {}
-                Ok(()) => return Ok(Self { _file: Some(file) }),
+                Ok(()) => return Ok(Self { file: Some(file) }),
                 Err(TryLockError::WouldBlock) => {
                     let error = anyhow!("{} is in use: {busy}", path.display());
                     return Err(Failure::new(Kind::Busy, error));
@@ -47,7 +53,7 @@ impl IdentityLock {
                 Err(TryLockError::Error(_)) => break,
             }
         }
-        Ok(Self { _file: None })
+        Ok(Self { file: None })
     }
 }
 

@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::ensure;
+use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_files::config::Config;
 use quorate_files::keystore;
-use quorate_node::share;
+use quorate_node::{database, share};
 
 /// How many folders deep key stores are looked for: `data/keys/founding`.
 const DEPTH: usize = 3;
@@ -22,6 +22,17 @@ pub(super) struct Validator {
 impl Validator {
     pub(super) fn read(file: &Path) -> Result<Self, Failure> {
         let config = Config::read(file).or_fail(Kind::File)?;
+        // One of 0.1.0 does not lock its identity.
+        let directory = config.data_dir.display();
+        let runs = database::in_use(&config.data_dir);
+        if runs
+            .with_context(|| format!("cannot look into {directory}"))
+            .or_fail(Kind::File)?
+        {
+            let error =
+                anyhow!("nothing was changed: a validator runs on {directory}: stop it first");
+            return Err(Failure::new(Kind::Busy, error));
+        }
         let files = [file, &config.identity_keystore].into_iter();
         let folders = files.filter_map(|file| Some(file.canonicalize().ok()?.parent()?.to_owned()));
         let folders = folders.collect();
