@@ -78,6 +78,8 @@ fn nothing_is_changed_unless_all_open() {
 
     desk.write("new", "\n", 0o600);
     change(&desk, &["wallet.json"]).fails(3, &["is empty"]);
+    fs::copy(desk.path("foreign.json"), desk.path("new")).unwrap();
+    change(&desk, &["wallet.json"]).fails(3, &["new is a key store"]);
     assert!(opens(&desk, "wallet.json", "passphrase"));
 }
 

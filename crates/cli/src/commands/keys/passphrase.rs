@@ -53,8 +53,8 @@ pub(super) fn run(args: &NewPassphraseArgs, json: bool) -> Result<(), Failure> {
     };
     let old = old.or_fail(Kind::File)?;
     let file = &args.new_passphrase_file;
-    let given = file.exists().then(|| Passphrase::from_file(file));
-    let given = given.transpose().or_fail(Kind::File)?;
+    let given = file.exists().then(|| read_new(file)).transpose();
+    let given = given.context(UNCHANGED).or_fail(Kind::File)?;
     let found = validator::keystores(&validators, &args.keystores)
         .and_then(|paths| find(&paths, &old, given.as_ref()))
         .and_then(|found| require_none_left(&validators, &found, &old).map(|()| found));
@@ -76,6 +76,17 @@ pub(super) fn run(args: &NewPassphraseArgs, json: bool) -> Result<(), Failure> {
     }
     let configured = validators.iter().filter_map(Validator::passphrase_file);
     print(&found, file, drawn, &configured.collect(), json)
+}
+
+/// A key store's first line, `{`, would pass for a passphrase.
+fn read_new(file: &Path) -> anyhow::Result<Passphrase> {
+    // A pipe can be read once.
+    ensure!(
+        !(file.is_file() && Keystore::inspect(file).is_ok()),
+        "{} is a key store: --new-passphrase-file names the file with the new passphrase",
+        file.display()
+    );
+    Ok(Passphrase::from_file(file)?)
 }
 
 /// Locks each key store once that may be a validator's identity.
