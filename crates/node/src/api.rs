@@ -22,6 +22,7 @@ mod metered;
 mod place;
 mod proof;
 mod randomness;
+mod reflection;
 mod serve;
 mod settlement;
 mod source;

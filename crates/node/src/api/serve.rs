@@ -9,7 +9,7 @@ use quorate_rpc::admin::v1::ceremony_service_server::{
 };
 use quorate_rpc::beacon::v1::beacon_service_server;
 use quorate_rpc::settlement::v1::settlement_service_server;
-use quorate_rpc::{DESCRIPTORS, admin, crossing, ledger, submit};
+use quorate_rpc::{admin, crossing, ledger, submit};
 use quorate_types::Execution;
 use tokio::net::TcpListener;
 use tonic::service::Routes;
@@ -25,6 +25,7 @@ use super::health::Health;
 use super::http::{OwnProofs, proof_routes};
 use super::ledger::LedgerApi;
 use super::metered::metered;
+use super::reflection::with_reflection;
 use super::settlement::SettlementApi;
 use super::source::{LedgerView, Operator, Submitter};
 use super::starting::StartingApi;
@@ -116,7 +117,7 @@ pub async fn serve_public<V: LedgerView, S: Submitter>(
             .is_some()
             .then_some(beacon_service_server::SERVICE_NAME),
     );
-    let mut services = services(health, &names)?
+    let mut services = services(health, &names)
         .add_service(submit.into_server())
         .add_service(ledger.into_server())
         .add_service(cross_shard.into_server());
@@ -165,7 +166,7 @@ pub async fn serve_admin<V: LedgerView, O: Operator>(
 ) -> Result<(), ServeError> {
     let names = [admin::v1::admin_service_server::SERVICE_NAME];
     let services =
-        services(health, &names)?.add_service(AdminApi::new(view, operator).into_server());
+        services(health, &names).add_service(AdminApi::new(view, operator).into_server());
     let drain = Drain::default();
     serve_grpc(operators(listener), services, &drain, shutdown).await
 }
@@ -177,7 +178,7 @@ pub(crate) async fn serve_starting(
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), ServeError> {
     let names = [admin::v1::admin_service_server::SERVICE_NAME];
-    let services = services(&Health::new().await, &names)?.add_service(api.into_server());
+    let services = services(&Health::new().await, &names).add_service(api.into_server());
     serve_grpc(operators(listener), services, &Drain::default(), shutdown).await
 }
 
@@ -193,28 +194,14 @@ pub async fn serve_ceremony_admin<S: CeremonyService>(
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), ServeError> {
     let names = [ceremony_service_server::SERVICE_NAME];
-    let services = services(health, &names)?.add_service(service);
+    let services = services(health, &names).add_service(service);
     serve_grpc(operators(listener), services, drain, shutdown).await
 }
 
 /// Health, and reflection of the services `names`, which are to be added.
-fn services(health: &Health, names: &[&str]) -> Result<Routes, ServeError> {
-    let reflection = || {
-        let builder = tonic_reflection::server::Builder::configure()
-            .register_encoded_file_descriptor_set(DESCRIPTORS)
-            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-            .with_service_name("grpc.health.v1.Health");
-        names
-            .iter()
-            .fold(builder, |builder, name| builder.with_service_name(*name))
-    };
-    // Many clients still ask in the older version alone.
-    let (newer, older) = (reflection().build_v1()?, reflection().build_v1alpha()?);
-    Ok(
-        Routes::new(health.server().max_decoding_message_size(NAME_BYTES_MAX))
-            .add_service(newer.max_decoding_message_size(NAME_BYTES_MAX))
-            .add_service(older.max_decoding_message_size(NAME_BYTES_MAX)),
-    )
+fn services(health: &Health, names: &[&'static str]) -> Routes {
+    let health = health.server().max_decoding_message_size(NAME_BYTES_MAX);
+    with_reflection(Routes::new(health), names, NAME_BYTES_MAX)
 }
 
 fn operators(listener: impl Into<ClientListener>) -> Clients {

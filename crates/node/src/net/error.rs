@@ -37,7 +37,4 @@ pub enum ServeError {
     /// The transport failed.
     #[error("the listener failed: {0}")]
     Transport(#[from] tonic::transport::Error),
-    /// The descriptor set for reflection is refused.
-    #[error("cannot serve reflection: {0}")]
-    Reflection(#[from] tonic_reflection::server::Error),
 }

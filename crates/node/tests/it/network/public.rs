@@ -19,6 +19,7 @@ use quorate_rpc::submit::v1::{
 use quorate_rpc::{BATCH_TRANSACTIONS_MAX, ErrorReason, metadata_of, reason_of, retry_after_of};
 use quorate_types::{Account, Certificate, Encode, Header, MerkleProof, Peaks, TransactionId};
 use tokio_stream::StreamExt;
+use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
@@ -538,7 +539,7 @@ async fn health_and_reflection() {
         host: String::new(),
         message_request: Some(MessageRequest::ListServices(String::new())),
     };
-    let mut answers = ServerReflectionClient::new(channel)
+    let mut answers = ServerReflectionClient::new(channel.clone())
         .server_reflection_info(tokio_stream::once(request))
         .await
         .unwrap()
@@ -575,4 +576,24 @@ async fn health_and_reflection() {
             .any(|name| name.contains("admin") || name.contains("peer")),
         "{names:?}"
     );
+    assert_eq!(listed_in_the_older_version(channel).await, names);
+}
+
+async fn listed_in_the_older_version(channel: Channel) -> Vec<String> {
+    use tonic_reflection::pb::v1alpha::ServerReflectionRequest;
+    use tonic_reflection::pb::v1alpha::server_reflection_client::ServerReflectionClient;
+    use tonic_reflection::pb::v1alpha::server_reflection_request::MessageRequest;
+    use tonic_reflection::pb::v1alpha::server_reflection_response::MessageResponse;
+
+    let request = tokio_stream::once(ServerReflectionRequest {
+        host: String::new(),
+        message_request: Some(MessageRequest::ListServices(String::new())),
+    });
+    let mut client = ServerReflectionClient::new(channel);
+    let answers = client.server_reflection_info(request).await.unwrap();
+    let answer = answers.into_inner().next().await.unwrap().unwrap();
+    let Some(MessageResponse::ListServicesResponse(list)) = answer.message_response else {
+        panic!("services were asked for");
+    };
+    list.service.into_iter().map(|it| it.name).collect()
 }
