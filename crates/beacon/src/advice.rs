@@ -74,9 +74,9 @@ pub enum Advice {
         /// The risk of a stall in an epoch, over all shards.
         stall: Risk,
     },
-    /// A committee of this size cannot run yet.
+    /// No beacon can draw a committee of the size that is planned, or advised.
     CommitteeTooLarge {
-        /// The most members that one can have.
+        /// The most members that one can have, even without a beacon.
         most: u32,
     },
 }
@@ -127,8 +127,12 @@ pub(crate) fn advise(
             }
         }
     }
-    let most = u32::from(COMMITTEE_MAX);
-    if plan.committee > most {
+    let advised = advice.iter().find_map(|advice| match advice {
+        Advice::EnlargeCommittee { committee, .. } => Some(*committee),
+        _ => None,
+    });
+    if advised.unwrap_or(plan.committee) > NextCommittee::MEMBERS_MAX.into() {
+        let most = u32::from(COMMITTEE_MAX);
         advice.push(Advice::CommitteeTooLarge { most });
     }
     Ok(advice)

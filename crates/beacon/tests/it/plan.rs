@@ -198,11 +198,14 @@ fn a_missed_target_comes_with_ways_out() {
     let mut fixed = input(100, 20, 10);
     fixed.validators = Some(1000);
     assert!(plan(&fixed).advice.contains(&Advice::PartitionUnavailable));
-    let most = 128;
-    assert_eq!(
-        plan(&input(180, 10, 5)).advice,
-        [Advice::CommitteeTooLarge { most }]
+    let too_large = [Advice::CommitteeTooLarge { most: 128 }];
+    assert!(
+        committee > 128 && advice.ends_with(&too_large),
+        "{advice:?}"
     );
+    assert_eq!(plan(&input(180, 10, 5)).advice, too_large);
+    assert_eq!(plan(&input(128, 10, 5)).advice, too_large);
+    assert_eq!(plan(&input(127, 10, 5)).advice, []);
     let many = plan(&input(100, 34, 10)).advice;
     let (byzantine, most) = (340, 333);
     assert_eq!(many[0], Advice::TooManyByzantine { byzantine, most });

@@ -9,7 +9,7 @@ use quorate_beacon::{
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_files::genesis_file;
-use quorate_types::{FirstValidator, IdentityKey, ShardId};
+use quorate_types::{FirstValidator, IdentityKey, NextCommittee, ShardId};
 use serde::Serialize;
 
 use crate::args::{CommitteeCommand, CommitteeDrawArgs, CommitteePlanArgs};
@@ -283,7 +283,8 @@ fn sentence(advice: &Advice) -> String {
             rule(*chosen)
         ),
         Advice::CommitteeTooLarge { most } => {
-            format!("no committee of more than {most} can run yet")
+            let drawn = NextCommittee::MEMBERS_MAX;
+            format!("no committee of more than {most} can run yet, and a beacon draws at most {drawn}")
         }
     }
 }
