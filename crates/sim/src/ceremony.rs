@@ -36,7 +36,7 @@ use world::World;
 
 use crate::runner::{examine, in_parallel};
 
-/// Runs one seed. One that fails is run again to write its timeline.
+/// Runs one seed.
 ///
 /// # Errors
 /// [`CeremonyFailure`].
@@ -49,7 +49,7 @@ pub fn run_ceremony(
         World::new(seed, options, mix, timeline).run()
     };
     let hash = |report: &CeremonyReport| report.trace_hash.clone();
-    examine(options.check_determinism, hash, run).map_err(|(cause, timeline)| {
+    examine(options.check_determinism, options.timeline, hash, run).map_err(|(cause, timeline)| {
         Box::new(CeremonyFailure {
             members: options.members,
             seed,

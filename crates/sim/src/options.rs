@@ -69,6 +69,8 @@ pub struct SimOptions {
     pub seeds: Range<u64>,
     /// Run every seed twice and compare the hashes of the traces.
     pub check_determinism: bool,
+    /// Run a seed that fails again, to write its timeline.
+    pub timeline: bool,
     /// How many seeds run at one time. Worlds share nothing, so it changes no outcome.
     pub threads: usize,
     /// What the world does to its validators.
@@ -145,6 +147,7 @@ impl SimOptions {
             validators,
             seeds,
             check_determinism: false,
+            timeline: true,
             threads: 1,
             scenario: Scenario::Swarm,
             behaviours: None,

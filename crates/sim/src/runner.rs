@@ -14,14 +14,14 @@ use crate::report::{Report, Summary};
 use crate::trace::{Moment, Timeline};
 use crate::world::World;
 
-/// Runs one seed. One that fails is run again to write its timeline.
+/// Runs one seed.
 ///
 /// # Errors
 /// [`Failure`].
 pub fn run_seed(options: &SimOptions, seed: u64) -> Result<Report, Box<Failure>> {
     let run = |timeline| run_once(options, seed, (timeline, None));
     let hash = |report: &Report| report.trace_hash.clone();
-    examine(options.check_determinism, hash, run).map_err(|(cause, timeline)| {
+    examine(options.check_determinism, options.timeline, hash, run).map_err(|(cause, timeline)| {
         Box::new(Failure {
             validators: options.validators,
             seed,
@@ -33,9 +33,10 @@ pub fn run_seed(options: &SimOptions, seed: u64) -> Result<Report, Box<Failure>>
     })
 }
 
-/// Runs a world once, once more to compare the traces if that is wanted, and again to write its timeline if it fails.
+/// Runs a world once. If that is wanted, once more to compare the traces, or to write the timeline of a failure.
 pub(crate) fn examine<R: PartialEq, V, S>(
     check_determinism: bool,
+    with_timeline: bool,
     trace_hash: impl Fn(&R) -> String,
     run: impl Fn(Option<Timeline>) -> Result<R, Cause<V, S>>,
 ) -> Result<R, (Cause<V, S>, Vec<Moment>)> {
@@ -55,6 +56,9 @@ pub(crate) fn examine<R: PartialEq, V, S>(
         Ok(report) => return Ok(report),
         Err(cause) => cause,
     };
+    if !with_timeline {
+        return Err((cause, Vec::new()));
+    }
     let timeline = Timeline::default();
     let _ = run(Some(Arc::clone(&timeline)));
     let moments = std::mem::take(&mut *timeline.lock().unwrap_or_else(PoisonError::into_inner));

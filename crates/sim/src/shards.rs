@@ -43,14 +43,14 @@ use world::World;
 
 use crate::runner::{examine, in_parallel};
 
-/// Runs one seed. One that fails is run again to write its timeline.
+/// Runs one seed.
 ///
 /// # Errors
 /// [`ShardsFailure`].
 pub fn run_network(options: &ShardsOptions, seed: u64) -> Result<ShardsReport, Box<ShardsFailure>> {
     let run = |timeline| World::new(seed, options, timeline).run();
     let hash = |report: &ShardsReport| report.trace_hash.clone();
-    examine(options.check_determinism, hash, run).map_err(|(cause, timeline)| {
+    examine(options.check_determinism, options.timeline, hash, run).map_err(|(cause, timeline)| {
         Box::new(ShardsFailure {
             shards: options.shards,
             seed,

@@ -13,6 +13,8 @@ pub struct CeremonyOptions {
     pub seeds: Range<u64>,
     /// Run every seed twice and compare the hashes of the traces.
     pub check_determinism: bool,
+    /// Run a seed that fails again, to write its timeline.
+    pub timeline: bool,
     /// How many seeds run at one time. Worlds share nothing, so it changes no outcome.
     pub threads: usize,
     /// In what order things happen. None: the seed draws it.
@@ -36,6 +38,7 @@ impl CeremonyOptions {
             members,
             seeds,
             check_determinism: false,
+            timeline: true,
             threads: 1,
             schedule: None,
             dealing: None,

@@ -11,6 +11,8 @@ pub struct ShardsOptions {
     pub seeds: Range<u64>,
     /// Run every seed twice and compare the hashes of the traces.
     pub check_determinism: bool,
+    /// Run a seed that fails again, to write its timeline.
+    pub timeline: bool,
     /// How many seeds run at one time. Worlds share nothing, so it changes no outcome.
     pub threads: usize,
     /// A deliberate mistake of the world itself.
@@ -28,6 +30,7 @@ impl ShardsOptions {
             shards,
             seeds,
             check_determinism: false,
+            timeline: true,
             threads: 1,
             fault: None,
             #[cfg(feature = "mutants")]

@@ -103,6 +103,10 @@ fn caught(fault: CeremonyFault, schedule: Option<Schedule>) -> Option<CeremonyCa
 }
 
 fn first_failure(options: &CeremonyOptions) -> Option<CeremonyCause> {
+    let options = &CeremonyOptions {
+        timeline: false,
+        ..options.clone()
+    };
     let mut seeds = options.seeds.clone();
     seeds.find_map(|seed| {
         run_ceremony(options, seed)

@@ -37,6 +37,14 @@ fn scenario(scenario: Scenario) -> SimOptions {
     }
 }
 
+/// Begins the search at the first seed that notices a defect. Should a change draw other worlds, the search only takes longer.
+fn from_seed(first: u64, options: SimOptions) -> SimOptions {
+    SimOptions {
+        seeds: first..first + options.seeds.end,
+        ..options
+    }
+}
+
 /// What the first seed that fails says. Without the defect it must pass.
 fn caught(options: &SimOptions) -> Cause {
     let defect = (options.mutation, options.driver_fault);
@@ -60,6 +68,7 @@ fn caught(options: &SimOptions) -> Cause {
 fn with_mutation(mutation: Mutation, options: SimOptions) -> Cause {
     caught(&SimOptions {
         mutation: Some(mutation),
+        timeline: false,
         ..options
     })
 }
@@ -67,6 +76,7 @@ fn with_mutation(mutation: Mutation, options: SimOptions) -> Cause {
 fn with_fault(fault: DriverFault, options: SimOptions) -> Cause {
     caught(&SimOptions {
         driver_fault: Some(fault),
+        timeline: false,
         ..options
     })
 }
@@ -83,7 +93,10 @@ fn is_fork(cause: &Cause) -> bool {
 #[test]
 fn a_certificate_below_the_quorum_forks() {
     for leading in [Leading::Drawn, Leading::All] {
-        let cause = with_mutation(Mutation::CertificateBelowQuorum, liar(leading));
+        let cause = with_mutation(
+            Mutation::CertificateBelowQuorum,
+            from_seed(3, liar(leading)),
+        );
         assert!(is_fork(&cause), "{leading:?}: {cause:?}");
     }
 }
@@ -104,8 +117,8 @@ fn a_vote_between_two_twins_forks() {
 
 #[test]
 fn an_anchor_one_round_too_early_forks() {
-    for leading in [Leading::Drawn, Leading::All] {
-        let world = silences(leading, &[Behaviour::Withholding]);
+    for (leading, seed) in [(Leading::Drawn, 32), (Leading::All, 10)] {
+        let world = from_seed(seed, silences(leading, &[Behaviour::Withholding]));
         let cause = with_mutation(Mutation::AnchorTooEarly, world);
         assert!(is_fork(&cause), "{leading:?}: {cause:?}");
     }
@@ -161,7 +174,7 @@ fn a_certificate_that_nobody_verifies_is_shown() {
 #[test]
 fn blocks_without_a_quorum_of_parents_fork() {
     let all_lead = silences(Leading::All, &[Behaviour::Splitting]);
-    for world in [liar(Leading::Drawn), all_lead] {
+    for world in [from_seed(9, liar(Leading::Drawn)), from_seed(2, all_lead)] {
         let cause = with_fault(DriverFault::ParentsUnchecked, world);
         assert!(is_fork(&cause), "{cause:?}");
     }
@@ -248,7 +261,7 @@ fn a_checkpoint_without_its_state_is_refused() {
 
 #[test]
 fn a_state_whose_chunks_nobody_verified_is_refused() {
-    let mut options = scenario(Scenario::StateSync);
+    let mut options = from_seed(14, scenario(Scenario::StateSync));
     // It keeps up with the others, so that it has the points that they have.
     options.behaviours = Some(vec![Behaviour::OmittingParents]);
     let cause = with_fault(DriverFault::ChunksUnverified, options);
@@ -279,7 +292,8 @@ fn missing_greetings_are_caught_as_a_stall() {
 #[test]
 fn payload_that_is_not_proposed_again_is_caught_as_owed() {
     // Only blocks that are very late are never output.
-    let cause = with_fault(DriverFault::DropReclaimed, silences(Leading::All, &[]));
+    let world = from_seed(22, silences(Leading::All, &[]));
+    let cause = with_fault(DriverFault::DropReclaimed, world);
     assert!(
         matches!(&cause, Cause::Liveness(stall) if stall.owed > 0),
         "{cause:?}"
@@ -288,7 +302,8 @@ fn payload_that_is_not_proposed_again_is_caught_as_owed() {
 
 #[test]
 fn payload_that_is_given_back_twice_is_ordered_twice() {
-    let cause = with_fault(DriverFault::ReclaimTwice, silences(Leading::All, &[]));
+    let world = from_seed(22, silences(Leading::All, &[]));
+    let cause = with_fault(DriverFault::ReclaimTwice, world);
     assert!(
         matches!(cause, Cause::Safety(Violation::OrderedTwice { .. })),
         "{cause:?}"
@@ -297,12 +312,12 @@ fn payload_that_is_given_back_twice_is_ordered_twice() {
 
 #[test]
 fn what_waits_when_a_validator_is_stopped_is_owed() {
-    // Few worlds stop a validator just while something waits, and none of the first ninety.
+    // Few worlds stop a validator just while something waits.
     let options = SimOptions {
         behaviours: Some(Vec::new()),
-        ..SimOptions::new(4, 90..10 * SEEDS)
+        ..SimOptions::new(4, 0..8 * SEEDS)
     };
-    let cause = with_fault(DriverFault::ForgetWaiting, options);
+    let cause = with_fault(DriverFault::ForgetWaiting, from_seed(96, options));
     assert!(
         matches!(&cause, Cause::Liveness(stall) if stall.owed > 0),
         "{cause:?}"

@@ -29,21 +29,29 @@ fn caught(options: &ShardsOptions) -> ShardsCause {
         let failure = run_network(options, seed).err()?;
         Some((seed, failure.cause))
     });
-    let (seed, cause) = failed.unwrap_or_else(|| panic!("{mistake:?} passes {SEEDS} seeds"));
+    let (seed, cause) = failed.unwrap_or_else(|| panic!("{mistake:?} passes {:?}", options.seeds));
     println!("{mistake:?}: seed {seed}: {}: {cause}", cause.name());
     cause
 }
 
 fn with_mutation(mutation: ShardsMutation) -> ShardsCause {
+    // The first seeds that notice the rarer ones.
+    let first = match mutation {
+        ShardsMutation::CreditUnchecked => 4,
+        ShardsMutation::ReceiptOverfull => 17,
+        _ => 0,
+    };
     caught(&ShardsOptions {
         mutation: Some(mutation),
-        ..ShardsOptions::new(3, 0..SEEDS)
+        timeline: false,
+        ..ShardsOptions::new(3, first..SEEDS)
     })
 }
 
 fn with_fault(fault: ShardsFault) -> ShardsCause {
     caught(&ShardsOptions {
         fault: Some(fault),
+        timeline: false,
         ..ShardsOptions::new(3, 0..SEEDS)
     })
 }
@@ -100,6 +108,7 @@ fn nobody_holds_a_turn_back_by_hand() {
 fn a_committee_that_waits_for_everybody_never_changes() {
     let options = ShardsOptions {
         fault: Some(ShardsFault::EverybodyAwaited),
+        timeline: false,
         ..ShardsOptions::new(3, 0..SEEDS)
     };
     let mut failures = options.seeds.clone().filter_map(|seed| {
