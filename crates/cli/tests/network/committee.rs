@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
@@ -16,9 +16,12 @@ use tempfile::TempDir;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 
+use crate::layout;
+
 /// How long anything that must happen may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(90);
-const POLL: Duration = Duration::from_millis(50);
+/// Least and most time between two looks. In between it is a tenth of the time waited: many a look starts a process.
+const POLL: (Duration, Duration) = (Duration::from_millis(50), Duration::from_millis(500));
 
 /// A laid-out network and the processes that run of it.
 pub(crate) struct Committee {
@@ -29,22 +32,19 @@ pub(crate) struct Committee {
 }
 
 impl Committee {
-    /// Lays out a network and starts nothing.
+    /// Lays out a network, whose keys those of other tests have too, and starts nothing.
     pub(crate) fn lay_out() -> Self {
-        Self::lay_out_with(quorate(&[]), &[])
+        Self::temporary(layout::with_shared_keys)
     }
 
-    /// The same by another program, or with more arguments.
+    /// The same with keys of its own, by any program and with more arguments.
     pub(crate) fn lay_out_with(mut program: Command, more: &[&str]) -> Self {
+        Self::temporary(|root| layout::with_own_keys(&mut program, root, more))
+    }
+
+    fn temporary(lay_out: impl FnOnce(&Path)) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let arguments = ["devnet", "--init-only", "--accounts", "4", "--data-dir"];
-        program.args(arguments).arg(directory.path()).args(more);
-        let output = program.output().unwrap();
-        assert!(
-            output.status.success(),
-            "{}",
-            String::from_utf8_lossy(&output.stderr)
-        );
+        lay_out(directory.path());
         Self {
             root: directory.path().to_owned(),
             _directory: Some(directory),
@@ -282,7 +282,7 @@ pub(crate) async fn until(
             "{what} took too long\n{}",
             story()
         );
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep((start.elapsed() / 10).clamp(POLL.0, POLL.1)).await;
     }
 }
 

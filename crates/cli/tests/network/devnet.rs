@@ -228,7 +228,7 @@ async fn the_operators_commands_answer_with_proof() {
     assert_eq!(info["execution"], "ledger");
 
     // A certificate of this chain is nothing under another chain's genesis.
-    let stranger = Committee::lay_out();
+    let stranger = Committee::lay_out_with(quorate(&[]), &[]);
     let other = stranger.path("genesis.json").display().to_string();
     let fooled = finished(&["certificate", "verify", &file, "--genesis", &other]);
     assert_eq!(

@@ -18,6 +18,7 @@ mod ethereum;
 mod feeder;
 mod handover;
 mod kill;
+mod layout;
 mod liar;
 mod market;
 mod newcomer;

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use quorate_node::net::free_address;
 
-use crate::committee::{Committee, finished, until};
+use crate::committee::{Committee, finished, quorate, until};
 
 /// The newcomer takes the place of the last validator of `own`, with that chain's genesis file.
 fn configure(own: &Committee, enrol_at: &str, public: &TcpListener) {
@@ -41,7 +41,8 @@ fn enrolling(own: &Committee) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_chain_a_wrong_listener_and_a_taken_port_are_named() {
-    let (mut own, mut other) = (Committee::lay_out(), Committee::lay_out());
+    let mut own = Committee::lay_out();
+    let mut other = Committee::lay_out_with(quorate(&[]), &[]);
     for committee in [&mut own, &mut other] {
         committee.run(0);
         let answers = async || committee.head(0).await.is_some();

@@ -11,6 +11,7 @@ use quorate_types::{AccountId, Genesis};
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, quorate};
+use crate::layout;
 
 /// First balance of an account.
 pub(crate) const FUNDS: u64 = 1_000_000_000_000;
@@ -160,11 +161,7 @@ pub(crate) fn swap(one: &Shard, two: &Shard) -> String {
 
 /// Lays out both shards, and a beacon.
 pub(crate) fn lay_out(root: &Path) {
-    let layout = ["devnet", "--shards", "2", "--init-only", "--accounts", "4"];
-    let folder = root.display().to_string();
-    let output = finished(&[&layout[..], &["--data-dir", &folder]].concat());
-    let story = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{story}");
+    layout::with_own_keys(&mut quorate(&[]), root, &["--shards", "2"]);
 }
 
 /// Lays both shards out and starts them.
