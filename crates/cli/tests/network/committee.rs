@@ -20,8 +20,8 @@ use crate::layout;
 
 /// How long anything that must happen may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(90);
-/// Least and most time between two looks. In between it is a tenth of the time waited: many a look starts a process.
-const POLL: (Duration, Duration) = (Duration::from_millis(50), Duration::from_millis(500));
+/// Short, however long the wait: many tests kill a validator as soon as something is so.
+const POLL: Duration = Duration::from_millis(50);
 
 /// A laid-out network and the processes that run of it.
 pub(crate) struct Committee {
@@ -32,7 +32,8 @@ pub(crate) struct Committee {
 }
 
 impl Committee {
-    /// Lays out a network, whose keys those of other tests have too, and starts nothing.
+    /// Lays out a network and starts nothing. All of these have the same keys, and some the same chain: a foreign one takes
+    /// [`Self::lay_out_with`].
     pub(crate) fn lay_out() -> Self {
         Self::temporary(layout::with_shared_keys)
     }
@@ -282,7 +283,7 @@ pub(crate) async fn until(
             "{what} took too long\n{}",
             story()
         );
-        tokio::time::sleep((start.elapsed() / 10).clamp(POLL.0, POLL.1)).await;
+        tokio::time::sleep(POLL).await;
     }
 }
 
