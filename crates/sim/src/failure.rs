@@ -396,7 +396,7 @@ pub struct Failure {
     pub cause: Cause,
     /// What the seed drew.
     pub mix: String,
-    /// The last moments before.
+    /// The last moments before, if the options ask for them.
     pub timeline: Vec<Moment>,
 }
 

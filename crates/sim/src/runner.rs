@@ -33,7 +33,7 @@ pub fn run_seed(options: &SimOptions, seed: u64) -> Result<Report, Box<Failure>>
     })
 }
 
-/// Runs a world once. If that is wanted, once more to compare the traces, or to write the timeline of a failure.
+/// Runs a world; again to compare the traces, with `check_determinism`; and again after a failure, `with_timeline`.
 pub(crate) fn examine<R: PartialEq, V, S>(
     check_determinism: bool,
     with_timeline: bool,

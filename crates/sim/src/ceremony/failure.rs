@@ -150,7 +150,7 @@ pub struct CeremonyFailure {
     pub cause: CeremonyCause,
     /// What the seed drew.
     pub mix: String,
-    /// The last moments before; their times are steps.
+    /// The last moments before, if the options ask for them; their times are steps.
     pub timeline: Vec<Moment>,
 }
 

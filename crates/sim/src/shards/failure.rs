@@ -336,7 +336,7 @@ pub struct ShardsFailure {
     pub cause: ShardsCause,
     /// What the seed drew.
     pub mix: String,
-    /// The last moments before; their times are ticks.
+    /// The last moments before, if the options ask for them; their times are ticks.
     pub timeline: Vec<Moment>,
 }
 

@@ -37,7 +37,7 @@ fn scenario(scenario: Scenario) -> SimOptions {
     }
 }
 
-/// Begins the search at the first seed that notices a defect. Should a change draw other worlds, the search only takes longer.
+/// Begins the search at the first seed that notices a defect. Should a change draw other worlds, it goes on for as many seeds as from 0.
 fn from_seed(first: u64, options: SimOptions) -> SimOptions {
     SimOptions {
         seeds: first..first + options.seeds.end,
