@@ -21,7 +21,7 @@ fn every_defect_is_noticed_within_a_few_seeds() {
             | Mutation::TradeAfterExpiry => 2,
             _ => 0,
         };
-        let noticed = (first..first + 40).find_map(|seed| run(seed, &options).err());
+        let noticed = (first..40).find_map(|seed| run(seed, &options).err());
         let failure = noticed.unwrap_or_else(|| panic!("{mutation:?} was not noticed"));
         println!("{mutation:?}: seed {}, {}", failure.seed, failure.cause);
     }

@@ -37,10 +37,10 @@ fn scenario(scenario: Scenario) -> SimOptions {
     }
 }
 
-/// Begins the search at the first seed that notices a defect. Should a change draw other worlds, it goes on for as many seeds as from 0.
+/// Begins the search at the first seed that notices a defect. If it fails after a change that draws other worlds, try from 0.
 fn from_seed(first: u64, options: SimOptions) -> SimOptions {
     SimOptions {
-        seeds: first..first + options.seeds.end,
+        seeds: first..options.seeds.end,
         ..options
     }
 }
@@ -315,7 +315,7 @@ fn what_waits_when_a_validator_is_stopped_is_owed() {
     // Few worlds stop a validator just while something waits.
     let options = SimOptions {
         behaviours: Some(Vec::new()),
-        ..SimOptions::new(4, 0..8 * SEEDS)
+        ..SimOptions::new(4, 0..10 * SEEDS)
     };
     let cause = with_fault(DriverFault::ForgetWaiting, from_seed(96, options));
     assert!(
