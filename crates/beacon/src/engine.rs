@@ -48,6 +48,7 @@ mod operation;
 mod parameters;
 mod report;
 mod seats;
+mod shortfall;
 mod start;
 mod state;
 mod stopped;
@@ -69,6 +70,7 @@ pub use operation::{
 pub use parameters::{Parameters, ParametersError};
 pub use report::Report;
 pub use seats::{DrawnSeats, NextSeats};
+pub use shortfall::Shortfall;
 pub use stopped::Standstill;
 #[cfg(feature = "crypto")]
 pub use verifier::CryptoVerifier;
@@ -375,16 +377,19 @@ impl Beacon {
             let committees = [Some(&state.term.committee), successor]
                 .into_iter()
                 .flatten();
-            let seated = committees.map(|of| of.members().iter().map(|it| it.identity).collect());
-            let drawn = self.seats(shard).map(|seats| seats.members.clone());
-            for members in seated.chain(drawn) {
+            let seated = committees.map(|of| {
+                let members = of.members().iter().map(|it| it.identity);
+                (members.collect(), Some(of.quorum()))
+            });
+            let drawn = self
+                .seats(shard)
+                .map(|seats| (seats.members.clone(), seats.quorum(seats.members.len())));
+            for (members, quorum) in seated.chain(drawn) {
                 let members = members.iter();
                 let others = members.len().saturating_sub(1);
                 let mut needed = others / 3 * 2 + 1;
                 if self.rules >= turn::TURNS_FROM {
-                    let size = u32::try_from(members.len()).unwrap_or(0);
-                    let quorum = self.state.parameters.quorum().quorum(size).unwrap_or(0);
-                    needed = needed.max(usize::try_from(quorum).unwrap_or(0).min(others));
+                    needed = needed.max(quorum.map_or(0, usize::from).min(others));
                 }
                 let stays = |member: &&IdentityKey| *member != leaver && self.is_registered(member);
                 let leaves = members.clone().any(|member| member == leaver);

@@ -68,7 +68,8 @@ pub use engine::CryptoVerifier;
 pub use engine::{
     Answer, Applied, Beacon, BeaconError, BeaconGenesisError, Departure, DrawnSeats, Effect,
     Founding, FreezeAck, KeyProposal, MemberReady, NextSeats, Operation, Parameters,
-    ParametersError, Phase, Registration, Report, Seat, Seated, Standstill, Succession, Verifier,
+    ParametersError, Phase, Registration, Report, Seat, Seated, Shortfall, Standstill, Succession,
+    Verifier,
 };
 pub use error::{AssignmentError, RiskError};
 pub use exact::{Decimal, Risk};

@@ -1,6 +1,6 @@
 //! What shards and their beacon tell each other of committees.
 
-use quorate_beacon::{DrawnSeats, Operation, Succession};
+use quorate_beacon::{DrawnSeats, Operation, Shortfall, Succession};
 use quorate_types::{Epoch, Hash32, Height, IdentityKey, ShardId, SparseLeaf, StateProof};
 
 use super::types::codec;
@@ -9,7 +9,18 @@ use crate::samples::chain::CHAIN;
 
 pub(super) fn targets() -> Vec<Target> {
     vec![
-        codec!("beacon-seats", DrawnSeats, [seats()]),
+        codec!(
+            "beacon-seats",
+            DrawnSeats,
+            [
+                None,
+                Some(Shortfall {
+                    drawn: 10,
+                    spare: 1
+                })
+            ]
+            .map(seats)
+        ),
         codec!(
             "beacon-operation",
             Operation,
@@ -26,7 +37,7 @@ fn identities() -> Vec<IdentityKey> {
     members.map(|member| member.identity).collect()
 }
 
-fn seats() -> DrawnSeats {
+fn seats(shortfall: Option<Shortfall>) -> DrawnSeats {
     let mut members = identities();
     members.sort_unstable();
     DrawnSeats {
@@ -36,6 +47,7 @@ fn seats() -> DrawnSeats {
         until: Height(4),
         quorum_per_mille: 700,
         is_vacant: false,
+        shortfall,
         departed: members.split_off(3),
         members,
     }
@@ -50,6 +62,6 @@ fn succession() -> Succession {
         siblings: vec![Hash32([3; 32])],
     };
     let (committee, certificate) = (&CHAIN.committee, CHAIN.certificate.clone());
-    let shown = Succession::of(committee, &seats(), &identities(), certificate, proof);
+    let shown = Succession::of(committee, &seats(None), &identities(), certificate, proof);
     shown.expect("all of them sit")
 }

@@ -79,7 +79,7 @@ impl Beacon {
         anchor: Anchor,
         effects: &mut Vec<Effect>,
     ) {
-        let shard = committee.shard();
+        let (shard, size) = (committee.shard(), committee.size());
         let term = Term::new(committee, last.next());
         effects.push(Effect::HandedOver {
             shard,
@@ -102,6 +102,7 @@ impl Beacon {
             stopped: None,
             forked: false,
             hears: state.hears,
+            shortfall: state.shortfall.and_then(|shortfall| shortfall.with(size)),
         };
         self.state.seats.remove(&shard);
     }

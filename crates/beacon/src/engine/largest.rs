@@ -300,6 +300,7 @@ fn shard() -> Shard {
         }),
         forked: true,
         hears: true,
+        shortfall: super::Shortfall::of(7, 10),
     }
 }
 
@@ -329,6 +330,7 @@ fn drawn_seats(shard: ShardId) -> DrawnSeats {
         until: LAST,
         quorum_per_mille: 1_000,
         is_vacant: true,
+        shortfall: super::Shortfall::of(7, 10),
         members: members().iter().map(|member| member.identity).collect(),
         departed: members().iter().map(|member| member.identity).collect(),
     }
@@ -411,6 +413,7 @@ fn the_largest_of_everything_is_read() {
         "Seat",
         "Seated",
         "Shard",
+        "Shortfall",
         "Stopped",
         "Succession",
         "Successor",

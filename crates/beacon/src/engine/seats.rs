@@ -8,9 +8,10 @@ use alloc::vec::Vec;
 use quorate_types::limits::COMMITTEE_MIN;
 use quorate_types::{
     CodecError, Decode, Encode, Epoch, Height, IdentityKey, NextCommittee, Reader, ShardId,
-    StateKey, decode_flag, encode_flag, encode_list, require_ascending,
+    StateKey, encode_list, require_ascending,
 };
 
+use super::shortfall::Shortfall;
 use crate::quorum::{QuorumRule, faults};
 
 /// Who is to sit in a shard next. It stays until the shard has gone over.
@@ -28,6 +29,8 @@ pub struct DrawnSeats {
     pub quorum_per_mille: u32,
     /// Whether nobody sits there any more, and whoever was drawn gets a key on the beacon's log.
     pub is_vacant: bool,
+    /// What raises the quorum of whoever follows on those who sit.
+    pub shortfall: Option<Shortfall>,
     /// Who was drawn, ascending.
     pub members: Vec<IdentityKey>,
     /// Who sits and was not registered for the draw, having left or been ejected; ascending.
@@ -113,25 +116,27 @@ impl DrawnSeats {
             && next.len() >= self.members.len().min(sitting.len())
     }
 
-    /// q of a committee of this size, unless it is none.
+    /// q of a next committee of this size, unless it is none.
     #[must_use]
     pub fn quorum(&self, size: usize) -> Option<u16> {
+        self.quorum_with(size, self.shortfall)
+    }
+
+    /// q of a lost shard's committee, to which so many of those who were drawn have come.
+    #[must_use]
+    pub fn founders_quorum(&self, size: usize) -> Option<u16> {
+        self.quorum_with(size, Some(Shortfall::of(size, self.members.len())?))
+    }
+
+    fn quorum_with(&self, size: usize, shortfall: Option<Shortfall>) -> Option<u16> {
         let size = u16::try_from(size).ok()?;
         if !(COMMITTEE_MIN..=NextCommittee::MEMBERS_MAX).contains(&size) {
             return None;
         }
         let rule = QuorumRule::per_mille(self.quorum_per_mille).ok()?;
-        u16::try_from(rule.quorum(size.into()).ok()?).ok()
-    }
-
-    /// q of a lost shard's committee, to which so many of those who were drawn have come. Those that are missing may all be honest, so
-    /// two quorums must share more members than may lie of all who were drawn.
-    #[must_use]
-    pub fn founders_quorum(&self, size: usize) -> Option<u16> {
-        let usual = self.quorum(size)?;
-        let size = u16::try_from(size).ok()?;
-        let safe = size.saturating_add(faults_of(self.members.len())) / 2 + 1;
-        Some(usual.max(safe)).filter(|quorum| *quorum <= size)
+        let usual = u16::try_from(rule.quorum(size.into()).ok()?).ok()?;
+        let shortfall = shortfall.and_then(|shortfall| shortfall.with(size));
+        Some(usual.max(shortfall.map_or(0, |shortfall| size.saturating_sub(shortfall.spare))))
     }
 }
 
@@ -147,7 +152,7 @@ impl Encode for DrawnSeats {
         self.drawn.encode(out);
         self.until.encode(out);
         self.quorum_per_mille.encode(out);
-        encode_flag(self.is_vacant, out);
+        Shortfall::encode_with_flag(self.is_vacant, self.shortfall, out);
         encode_list(&self.members, out);
         encode_list(&self.departed, out);
     }
@@ -155,13 +160,20 @@ impl Encode for DrawnSeats {
 
 impl Decode for DrawnSeats {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let shard = Decode::decode(reader)?;
+        let epoch = Decode::decode(reader)?;
+        let drawn = Decode::decode(reader)?;
+        let until = Decode::decode(reader)?;
+        let quorum_per_mille = Decode::decode(reader)?;
+        let (is_vacant, shortfall) = Shortfall::decode_with_flag(reader, "vacancy")?;
         let seats = Self {
-            shard: Decode::decode(reader)?,
-            epoch: Decode::decode(reader)?,
-            drawn: Decode::decode(reader)?,
-            until: Decode::decode(reader)?,
-            quorum_per_mille: Decode::decode(reader)?,
-            is_vacant: decode_flag(reader, "vacancy")?,
+            shard,
+            epoch,
+            drawn,
+            until,
+            quorum_per_mille,
+            is_vacant,
+            shortfall,
             members: reader.list("drawn members", NextCommittee::MEMBERS_MAX.into())?,
             departed: reader.list("departed members", NextCommittee::MEMBERS_MAX.into())?,
         };

@@ -125,6 +125,7 @@ impl Shard {
             stopped: None,
             forked: false,
             hears: false,
+            shortfall: None,
         }
     }
 }

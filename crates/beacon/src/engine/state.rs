@@ -12,6 +12,7 @@ use quorate_types::{
 use super::effect::Seat;
 use super::parameters::Parameters;
 use super::seats::DrawnSeats;
+use super::shortfall::Shortfall;
 use super::validators::Validators;
 use crate::assignment::Assignment;
 use crate::{SHARDS_MAX, VALIDATORS_MAX};
@@ -70,6 +71,7 @@ pub(super) struct Shard {
     pub(super) forked: bool,
     /// Whether its headers have named a record: then it hears of everything that records, and the state, say of it.
     pub(super) hears: bool,
+    pub(super) shortfall: Option<Shortfall>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -369,21 +371,30 @@ impl Encode for Shard {
         encode_option(self.successor.as_ref(), out);
         encode_option(self.stopped.as_ref(), out);
         encode_flag(self.forked, out);
-        encode_flag(self.hears, out);
+        Shortfall::encode_with_flag(self.hears, self.shortfall, out);
     }
 }
 
 impl Decode for Shard {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let term = Decode::decode(reader)?;
+        let drawn = Decode::decode(reader)?;
+        let ended = decode_option(reader, "ended term")?;
+        let anchor = Decode::decode(reader)?;
+        let successor = decode_option(reader, "next committee")?;
+        let stopped = decode_option(reader, "stop")?;
+        let forked = decode_flag(reader, "fork")?;
+        let (hears, shortfall) = Shortfall::decode_with_flag(reader, "named record")?;
         Ok(Self {
-            term: Decode::decode(reader)?,
-            drawn: Decode::decode(reader)?,
-            ended: decode_option(reader, "ended term")?,
-            anchor: Decode::decode(reader)?,
-            successor: decode_option(reader, "next committee")?,
-            stopped: decode_option(reader, "stop")?,
-            forked: decode_flag(reader, "fork")?,
-            hears: decode_flag(reader, "named record")?,
+            term,
+            drawn,
+            ended,
+            anchor,
+            successor,
+            stopped,
+            forked,
+            hears,
+            shortfall,
         })
     }
 }

@@ -16,6 +16,7 @@ use super::effect::Effect;
 use super::error::BeaconError;
 use super::operation::Answer;
 use super::seats::DrawnSeats;
+use super::shortfall::Shortfall;
 use super::start::check_committee;
 use super::state::{Anchor, Last, Shard, Stopped, Successor, Term};
 #[cfg(test)]
@@ -261,7 +262,11 @@ impl Beacon {
             let Some((committee, start, drawn)) = self.heir(shard) else {
                 continue;
             };
+            let seats = self.seats(shard);
+            let shortfall = seats
+                .and_then(|seats| Shortfall::of(committee.members().len(), seats.members.len()));
             let state = self.shard_mut(shard);
+            state.shortfall = shortfall;
             let anchor = Anchor {
                 epoch: next,
                 ..state.anchor

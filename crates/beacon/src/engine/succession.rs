@@ -67,11 +67,12 @@ impl Beacon {
         if self.is_key_used(&succession.group_key) {
             return Err(BeaconError::KeyUsed { shard });
         }
+        let quorum = seats.quorum(members.len());
         let committee = Committee::new(
             header.chain,
             shard,
             self.epoch_after(shard),
-            seats.quorum(members.len()),
+            quorum,
             succession.group_key,
             members,
         );
@@ -95,7 +96,7 @@ impl Beacon {
             shard,
             self.epoch_after(shard),
             &next,
-            None,
+            quorum,
         )?;
         let anchor = match is_above {
             true => Anchor {
@@ -167,6 +168,7 @@ impl Beacon {
                 until,
                 quorum_per_mille,
                 is_vacant,
+                shortfall: self.shard(shard).ok().and_then(|state| state.shortfall),
                 members: self.state.assignment.members(shard).copied().collect(),
                 departed,
             };

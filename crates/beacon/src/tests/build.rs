@@ -141,6 +141,19 @@ pub(super) fn committee(
     Committee::new(chain_of(shard), shard, epoch, None, key, members).unwrap()
 }
 
+pub(super) fn with_quorum(of: &Committee, quorum: u16) -> Committee {
+    let (key, members) = (*of.group_key(), of.members().to_vec());
+    Committee::new(
+        of.chain(),
+        of.shard(),
+        of.epoch(),
+        Some(quorum),
+        key,
+        members,
+    )
+    .unwrap()
+}
+
 pub(super) fn register(
     operator: IdentityKey,
     sequence: u64,

@@ -396,6 +396,7 @@ fn succession(world: &mut World, shard: ShardId) -> Operation {
         until: Height(0),
         quorum_per_mille: 0,
         is_vacant: false,
+        shortfall: None,
         members: before.clone(),
         departed: Vec::new(),
     });

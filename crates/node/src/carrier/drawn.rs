@@ -153,6 +153,7 @@ mod tests {
             until: Height(90),
             quorum_per_mille: 0,
             is_vacant: false,
+            shortfall: None,
             members: (1..5).map(|byte| IdentityKey([byte; 32])).collect(),
             departed: Vec::new(),
         };

@@ -108,6 +108,7 @@ mod tests {
                 until: Height(100),
                 quorum_per_mille: 0,
                 is_vacant: false,
+                shortfall: None,
                 members: members.iter().map(|byte| key(*byte)).collect(),
                 departed: Vec::new(),
             }),

@@ -1,6 +1,7 @@
 //! Shards that fall silent: stopped, answered for, and gone on with by another committee, or by their own.
 
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 
 use quorate_types::{
     Committee, Encode, Epoch, EpochRecordHash, Height, IdentityKey, LastUsed, NextCommittee,
@@ -35,6 +36,10 @@ fn silent_of(seats: u32) -> Walk {
 /// Shards 2 and 3 speak, and a record is issued.
 fn turn(walk: &mut Walk, epoch: u64) {
     walk.draw();
+    end_turn(walk, epoch);
+}
+
+fn end_turn(walk: &mut Walk, epoch: u64) {
     for shard in 2..=3 {
         let record = walk.beacon.record().hash();
         walk.take(anchor(naming(&walk.sitting(shard), 10 * epoch, record)));
@@ -221,7 +226,7 @@ fn a_shard_that_is_lost_at_its_turn_outlives_founders_that_never_begin() {
     turn(&mut walk, 1);
     let seats = walk.beacon.seats(SHARD).unwrap().clone();
     let members = sitting.members().iter().map(|it| it.identity);
-    let members: alloc::vec::Vec<IdentityKey> = members.collect();
+    let members: Vec<IdentityKey> = members.collect();
     let next = seats.next(&members, |_| true).unwrap();
     let next = committee(SHARD, seats.epoch, group_key(600), &next.seats);
     let (certificate, proof) = certified_with(&sitting, 7, &next, first_record());
@@ -271,6 +276,72 @@ fn two_quorums_of_founders_share_an_honest_one_whoever_is_missing() {
     }
 }
 
+/// Shard 1 goes on with seven of ten who were drawn. Three may lie: two quorums of five could share just those.
+fn short_of_three() -> Walk {
+    let mut walk = silent_of(10);
+    turn(&mut walk, 3);
+    let seats = walk.beacon.seats(SHARD).unwrap();
+    let founders = committee(SHARD, seats.epoch, group_key(500), &seats.members[..7]);
+    walk.beacon.found(&with_quorum(&founders, 6)).unwrap();
+    for from in 2..=3 {
+        walk.take(says(&walk, from, 0));
+    }
+    let first = start(Placement::Drawn { seats: 10 }).record().hash();
+    walk.take(anchor(naming(&walk.sitting(1), 4, first)));
+    turn(&mut walk, 4);
+    turn(&mut walk, 5);
+    walk
+}
+
+#[test]
+fn the_quorum_stays_raised_in_later_terms_until_the_committee_is_whole() {
+    let mut walk = short_of_three();
+    for (epoch, come, size, quorum) in [(6, 0, 7, 6), (7, 0, 7, 6), (8, 1, 8, 7), (9, 9, 10, 7)] {
+        walk.draw();
+        walk.beacon = Beacon::restore(&walk.beacon.to_bytes(), &Fake).unwrap();
+        walk.beacon.set_rules(RulesNumber(2));
+        let (sitting, seats) = (walk.sitting(1), walk.beacon.seats(SHARD).unwrap().clone());
+        let before: Vec<_> = sitting.members().iter().map(|it| it.identity).collect();
+        let newcomers = seats.members.iter().filter(|it| !before.contains(it));
+        let come: Vec<_> = newcomers.take(come).collect();
+        let next = seats.next(&before, |it| come.contains(&it)).unwrap();
+        assert_eq!((next.seats.len(), next.quorum), (size, quorum));
+
+        let usual = committee(SHARD, seats.epoch, group_key(500 + epoch), &next.seats);
+        let record = walk.beacon.record().hash();
+        let shown = |next: &Committee| {
+            let (certificate, proof) = certified_with(&sitting, 10 * epoch, next, record);
+            let shown = Succession::of(next, &seats, &before, certificate, proof);
+            Operation::Succession(Box::new(shown.unwrap()))
+        };
+        if size < 10 {
+            let (shard, found) = (SHARD, with_quorum(&usual, quorum).hash());
+            assert_eq!(
+                walk.refuse(shown(&usual)),
+                BeaconError::OtherSuccessor { shard, found }
+            );
+        }
+        let next = with_quorum(&usual, quorum);
+        walk.take(shown(&next));
+        end_turn(&mut walk, epoch);
+        assert_eq!(walk.sitting(1), next);
+    }
+    walk.draw();
+    assert_eq!(walk.beacon.seats(SHARD).unwrap().shortfall, None);
+}
+
+#[test]
+fn no_more_depart_than_a_raised_quorum_can_miss() {
+    let mut walk = short_of_three();
+    let sitting = walk.sitting(1);
+    let members = sitting.members();
+    let leaves = |walk: &Walk, at: usize| in_epoch(Epoch(5), leaves(walk, members[at].identity));
+    walk.take(leaves(&walk, 0));
+    let refused = walk.refuse(leaves(&walk, 1));
+    let (shard, needed) = (SHARD, 6);
+    assert_eq!(refused, BeaconError::TooFewStay { shard, needed });
+}
+
 /// What shard 1 had heard of when it was last heard.
 fn first_record() -> EpochRecordHash {
     start(Placement::Drawn { seats: 4 }).record().hash()
@@ -305,7 +376,7 @@ fn a_shard_that_comes_back_goes_on_by_itself() {
     let seats = walk.beacon.seats(SHARD).unwrap().clone();
     assert!(!seats.is_vacant);
     let members = sitting.members().iter().map(|it| it.identity);
-    let members: alloc::vec::Vec<IdentityKey> = members.collect();
+    let members: Vec<IdentityKey> = members.collect();
     let next = seats.next(&members, |_| true).unwrap();
     let next = committee(SHARD, seats.epoch, group_key(600), &next.seats);
     let record = walk.beacon.record().hash();
@@ -339,7 +410,7 @@ fn old_words_do_not_bring_a_shard_back() {
     let sitting = walk.sitting(1);
     let seats = walk.beacon.seats(SHARD).unwrap().clone();
     let members = sitting.members().iter().map(|it| it.identity);
-    let members: alloc::vec::Vec<IdentityKey> = members.collect();
+    let members: Vec<IdentityKey> = members.collect();
     let next = seats.next(&members, |_| true).unwrap();
     let next = committee(SHARD, seats.epoch, group_key(600), &next.seats);
     // A quorum was ready before the shard was lost: nobody would ever order the record that names it.

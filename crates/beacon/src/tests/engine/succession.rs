@@ -13,7 +13,9 @@ use super::super::Mutation;
 use super::super::build::*;
 use super::super::fake::group_key;
 use super::walk::Walk;
-use crate::engine::{Beacon, BeaconError, DrawnSeats, Effect, Operation, Phase, Succession};
+use crate::engine::{
+    Beacon, BeaconError, DrawnSeats, Effect, Operation, Phase, Shortfall, Succession,
+};
 
 const SHARD: ShardId = ShardId(1);
 
@@ -282,6 +284,7 @@ fn told(members: Vec<IdentityKey>, departed: &[IdentityKey]) -> DrawnSeats {
         until: Height(9),
         quorum_per_mille: 667,
         is_vacant: false,
+        shortfall: None,
         members,
         departed: departed.to_vec(),
     }
@@ -314,6 +317,13 @@ fn who_is_to_leave_by_lot_stays_for_a_committee_to_grow() {
 }
 
 #[test]
+fn a_committee_that_grows_needs_nobody_who_has_departed() {
+    let keys: Vec<IdentityKey> = (0..12).map(identity).collect();
+    let next = told(keys[2..].to_vec(), &keys[..2]).next(&keys[..7], |_| true);
+    assert_eq!(next.unwrap().seats, keys[2..9]);
+}
+
+#[test]
 fn a_shard_is_told_who_has_left_the_register() {
     let mut walk = by_itself(Placement::Drawn { seats: 4 });
     let leaver = walk.drawn(1)[0];
@@ -332,6 +342,7 @@ proptest! {
         comes: [bool; 60],
         departed in prop::collection::btree_set(0u32..60, 0..30),
         quorum_per_mille in 0u32..=1_000,
+        shortfall in prop::option::of((4u16..60, 1u16..20)),
     ) {
         let keys = |numbers: &std::collections::BTreeSet<u32>| {
             numbers.iter().map(|number| identity(*number)).collect::<Vec<_>>()
@@ -339,6 +350,7 @@ proptest! {
         let (sitting, members) = (keys(&sitting), keys(&drawn));
         let seats = DrawnSeats {
             quorum_per_mille,
+            shortfall: shortfall.map(|(drawn, spare)| Shortfall { drawn, spare }),
             ..told(members, &keys(&departed))
         };
         let there = |key: &IdentityKey| {
