@@ -26,7 +26,6 @@ use quorate_settlement::Facts;
 use quorate_store::disk::OsDisk;
 use quorate_store::wal::WalError;
 use quorate_types::{AccountId, Blake3, DomainTag, Encode, Genesis, RulesNumber};
-use quorate_venue::limits::VIEW_LIFE_MS;
 use quorate_venue::{Journal, JournalError, State, Venue};
 use serde::Serialize;
 use tokio::net::TcpListener;
@@ -131,8 +130,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
     };
     tasks.spawn(courier.run());
     let lookout = Lookout {
-        // The next one is asked before the venue stops matching.
-        endpoints: Endpoints::new(config.endpoints, Duration::from_millis(VIEW_LIFE_MS / 2)),
+        endpoints: Endpoints::new(config.endpoints, lookout::PATIENCE),
         trust,
         genesis: genesis.clone(),
         venue: account,

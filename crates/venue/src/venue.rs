@@ -26,7 +26,7 @@ pub struct Venue {
     key: IdentitySecret,
     state: State,
     copy: Option<Copy>,
-    /// The highest view, and when it first came, in milliseconds.
+    /// The highest view, and its time in milliseconds: the chain's, unless it came earlier than that.
     seen: Option<(Height, u64)>,
     /// Numbers of the next batch: in its lane, and among batches. None while that hangs on batches under way.
     next: Option<(u64, u64)>,
@@ -145,12 +145,10 @@ impl Venue {
                 let _ = copy.fill(&due.fill);
             }
         }
-        self.seen = Some(match self.seen {
-            // How long the chain has stood at the first one, only its own clock tells.
-            None => (view.height, now_ms.min(copy.clock().now_ms)),
-            Some((height, _)) if height < view.height => (view.height, now_ms),
-            Some(seen) => seen,
-        });
+        if self.seen.is_none_or(|(height, _)| height < view.height) {
+            // A validator that catches up has ever newer heights, all of them old: only the chain's clock tells.
+            self.seen = Some((view.height, now_ms.min(copy.clock().now_ms)));
+        }
         self.copy = Some(copy);
         self.give_up(view.height, numbers);
         self.close_overdue();

@@ -9,12 +9,14 @@ use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
+use quorate_node::time::unix_millis;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_rpc::settlement::v1::{GetEntryRequest, ListInstrumentsRequest};
 use quorate_types::{
     AccountId, BudgetKey, Encode, EntryKey, FeedId, Genesis, Height, InstrumentId, OrdersKey,
 };
 use quorate_venue::View;
+use quorate_venue::limits::VIEW_LIFE_MS;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -24,6 +26,8 @@ use super::watched::Watched;
 
 /// How long prices and lines may be out of date when nothing is heard of them.
 const EVERY: Duration = Duration::from_secs(1);
+/// How old a validator's heights may be, and for how long it may show older ones or none: the next is asked before the venue stops matching.
+pub(super) const PATIENCE: Duration = Duration::from_millis(VIEW_LIFE_MS / 2);
 /// Entries that are asked for at the same time.
 const AT_ONCE: usize = 64;
 /// Instruments of one page.
@@ -70,7 +74,8 @@ impl Lookout {
             );
             return Err(Failure::new(Kind::Endpoint, error));
         }
-        self.endpoints.note(height > highest, "newer height")?;
+        let age = Duration::from_millis(unix_millis().saturating_sub(header.header().timestamp_ms));
+        note(&mut self.endpoints, height > highest, age)?;
         let keys = whole(self.keys(&client)).await?;
         let read = |key| whole(read(&client, &header, key));
         let entries = stream::iter(keys).map(read).buffer_unordered(AT_ONCE);
@@ -119,6 +124,16 @@ impl Lookout {
     }
 }
 
+/// Notes whether a validator is of use whose newest height has this age.
+fn note(endpoints: &mut Endpoints, is_newer: bool, age: Duration) -> Result<(), Failure> {
+    if is_newer && age > PATIENCE {
+        let age = age.as_secs();
+        let what = format!("recent height (it is {age} s behind, or this machine's clock ahead)");
+        return endpoints.note(false, &what);
+    }
+    endpoints.note(is_newer, "newer height")
+}
+
 async fn instruments(client: &Client) -> Result<Vec<InstrumentId>, Failure> {
     let mut service = SettlementServiceClient::new(client.channel());
     let (mut all, mut page_token) = (Vec::new(), bytes::Bytes::new());
@@ -164,4 +179,21 @@ async fn read(
     };
     verified.map_err(|error| unverified("entry", error))?;
     Ok(answer.value.map(|value| (key, value.to_vec())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_validator_whose_heights_rise_and_are_old_is_left() {
+        let mut endpoints = Endpoints::new(vec!["first".into()], PATIENCE);
+        let old = Duration::from_secs(90);
+        tokio::time::advance(PATIENCE).await;
+        note(&mut endpoints, true, PATIENCE).unwrap();
+        note(&mut endpoints, true, old).unwrap();
+        tokio::time::advance(PATIENCE).await;
+        let failure = note(&mut endpoints, true, old).unwrap_err().to_string();
+        assert!(failure.contains("90 s behind"), "{failure}");
+    }
 }

@@ -171,6 +171,23 @@ fn what_time_or_its_owner_on_the_chain_has_ended_leaves_the_book() {
 }
 
 #[test]
+fn heights_of_a_validator_that_catches_up_are_nothing_to_match_on() {
+    let mut world = World::new();
+    world.place(ADA, 3, 2_000, Manner::Limit).unwrap();
+    let [too_old, just_good] = [1, 1].map(|ms| {
+        world.pass(ms);
+        world.view()
+    });
+    world.pass(VIEW_LIFE_MS);
+    world.venue.see(&too_old, world.now_ms).unwrap();
+    let refused = world.place(BOB, -1, 2_000, Manner::Limit);
+    assert_eq!(refused, Err(Refusal::NotReady));
+    world.venue.see(&just_good, world.now_ms).unwrap();
+    let placed = world.place(BOB, -1, 2_000, Manner::Limit);
+    assert_eq!(placed.unwrap().filled, 1);
+}
+
+#[test]
 fn a_venue_that_does_not_hear_the_chain_matches_nothing() {
     let mut world = World::new();
     world.place(ADA, 3, 2_000, Manner::Limit).unwrap();
