@@ -237,6 +237,24 @@ tests:
               summary: shard 2 has not acknowledged 3 messages that a knows of
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardsilent
 
+  - name: one oracle falls silent, one halts for a moment, and one has never begun
+    interval: 30s
+    input_series:
+      - { series: 'quorate_feed_fresh{instance="a", feed="1"}', values: "1x9 0x10" }
+      - { series: 'quorate_feed_age_seconds{instance="a", feed="1"}', values: "0+30x20" }
+      - { series: 'quorate_feed_fresh{instance="a", feed="2"}', values: "1x13 0 1x5" }
+      - { series: 'quorate_feed_age_seconds{instance="a", feed="2"}', values: "0x20" }
+      - { series: 'quorate_feed_fresh{instance="a", feed="3"}', values: "0x20" }
+    alert_rule_test:
+      - { alertname: QuorateFeedOut, eval_time: 5m }
+      - alertname: QuorateFeedOut
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: page, instance: a, feed: "1" }
+            exp_annotations:
+              summary: a has no price of feed 1 to trade or liquidate on
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratefeedout
+
   - name: one validator runs another version for more than a day
     interval: 5m
     input_series:

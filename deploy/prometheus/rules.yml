@@ -119,6 +119,16 @@ groups:
           summary: "shard {{ $labels.shard }} has not acknowledged {{ $value }} messages that {{ $labels.instance }} knows of"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardsilent
 
+      # A feed that has never had a price has no age, and no positions.
+      - alert: QuorateFeedOut
+        expr: quorate_feed_fresh == 0 and quorate_feed_age_seconds
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: "{{ $labels.instance }} has no price of feed {{ $labels.feed }} to trade or liquidate on"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratefeedout
+
       # By the word of those who are there: a member that is gone keeps the version that it had.
       - alert: QuorateVersionsDiffer
         expr: >

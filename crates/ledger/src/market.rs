@@ -77,6 +77,10 @@ impl MarketRules {
         })
     }
 
+    pub(crate) fn feeds(&self) -> impl Iterator<Item = FeedId> {
+        self.oracles.iter().map(|(feed, _)| *feed)
+    }
+
     fn oracle(&self, feed: FeedId) -> Option<ThresholdKey> {
         let position = self.oracles.binary_search_by_key(&feed, |(id, _)| *id);
         position.ok().map(|position| self.oracles[position].1)

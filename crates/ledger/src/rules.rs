@@ -8,8 +8,8 @@ use quorate_crypto::GroupKey;
 use quorate_crypto::identity::KnownKeys;
 use quorate_types::limits::{ACCESS_MAX, DEPENDENCIES_MAX};
 use quorate_types::{
-    AssetId, Body, ChainId, Committee, Epoch, Execution as Mode, Genesis, RejectCode, Round,
-    RulesNumber, ShardId, SignedTransaction, SortedSet, ThresholdKey, Transaction,
+    AssetId, Body, ChainId, Committee, Epoch, Execution as Mode, FeedId, Genesis, RejectCode,
+    Round, RulesNumber, ShardId, SignedTransaction, SortedSet, ThresholdKey, Transaction,
 };
 
 use crate::duties::Judge;
@@ -118,6 +118,11 @@ impl Rules {
         if let Some(peers) = self.peers() {
             peers.trust(certificate, key);
         }
+    }
+
+    /// The feeds of the chain's market, if it runs one.
+    pub fn feeds(&self) -> impl Iterator<Item = FeedId> {
+        self.market.iter().flat_map(MarketRules::feeds)
     }
 
     /// Those of the market, if the chain runs one.

@@ -1,5 +1,6 @@
 //! What a validator tells Prometheus about itself.
 
+mod feeds;
 mod latency;
 pub(crate) mod text;
 
@@ -13,6 +14,7 @@ use prometheus_client::registry::Registry;
 use quorate_types::{Committee, Header, RejectCode, ValidatorIndex};
 use quorate_validator::PoolLimits;
 
+use feeds::Feeds;
 use latency::LatencyHistogram;
 
 /// What a peer can be refused for.
@@ -188,6 +190,8 @@ pub struct Metrics {
     pub shard_acknowledged: Family<ShardLabel, Gauge>,
     /// Those that it has not.
     pub shard_unacknowledged: Family<ShardLabel, Gauge>,
+    /// How the prices of a market stand.
+    pub(crate) feeds: Feeds,
 }
 
 impl Metrics {
@@ -397,6 +401,7 @@ impl Metrics {
             help,
             self.shard_unacknowledged.clone(),
         );
+        self.feeds.register(&mut registry);
         registry
     }
 }

@@ -59,6 +59,7 @@ fn measure(shared: &Shared) {
         }
     }
     let state = shared.archive.latest_snapshot();
+    metrics.feeds.show(&state);
     if let Some(sealed) = state.sealed() {
         let others = sealed.heads.iter().map(|head| head.destination);
         for shard in others.filter(|shard| state.has_shard(*shard)) {

@@ -48,9 +48,13 @@ impl Market {
     }
 
     fn price(&self, round: u64, price: i64) -> SignedOperation {
+        self.price_of_age(round, price, 0)
+    }
+
+    fn price_of_age(&self, round: u64, price: i64, age_ms: u64) -> SignedOperation {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
         let now_ms = u64::try_from(now.as_millis()).unwrap();
-        let round = round_of(round, now_ms, price, &[], &[]);
+        let round = round_of(round, now_ms - age_ms, price, &[], &[]);
         self.keys.price(ETH_FEED, round)
     }
 
@@ -214,6 +218,39 @@ async fn a_market_is_proved_restarted_and_joined() {
         market.account(&seats[2], 0).await.positions.is_empty()
     })
     .await;
+    stop_all(seats).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn metrics_tell_a_silent_oracle_from_a_halted_one() {
+    let market = Market::new(43);
+    let seats = market.committee.start_all().await;
+    let seat = &seats[0];
+    let shows = async |fresh: bool, halted: bool, is_old: bool| {
+        let of = async |name| {
+            let name = format!("quorate_feed_{name}{{feed=\"{}\"}}", ETH_FEED.0);
+            seat.metric(&name).await
+        };
+        (of("fresh").await > 0.0) == fresh
+            && (of("halted").await > 0.0) == halted
+            && (of("age_seconds").await >= 3_600.0) == is_old
+    };
+    until("the chain has a time", || async {
+        seat.certified().await > 3
+    })
+    .await;
+    // Good for an hour, of which a second is left: one that comes too late is sent anew.
+    until("an old price counts", || async {
+        let old = market.price_of_age(1, PRICE, 3_599_000);
+        let _ = send(seat, &old, WaitFor::Certified).await;
+        seat.metric("quorate_feed_age_seconds").await > 0.0
+    })
+    .await;
+    until("it is stale", || shows(false, false, true)).await;
+    market.apply(seat, &market.price(2, PRICE)).await;
+    until("it is fresh", || shows(true, false, false)).await;
+    market.apply(seat, &market.price(3, PRICE / 2)).await;
+    until("it is halted", || shows(false, true, false)).await;
     stop_all(seats).await;
 }
 
