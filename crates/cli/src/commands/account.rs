@@ -323,3 +323,39 @@ fn text(shown: &Shown) -> String {
     }
     text
 }
+
+#[cfg(test)]
+mod tests {
+    use quorate_settlement::Position;
+    use quorate_types::{IdentityKey, InstrumentId, Round};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_trader_is_told_of_its_call_its_debt_and_its_positions() {
+        let mut account = quorate_settlement::Account::new(IdentityKey([1; 32]), 0);
+        assert_eq!(ShownTrading::new(&account).text(), "status     active\n");
+
+        let deadline = Round(90);
+        (account.status, account.debt) = (Status::Called { deadline }, 7);
+        let short = Position {
+            lots: -3,
+            entry: 60,
+            funding_index: 0,
+        };
+        account.positions.insert(InstrumentId(2), short);
+        let shown = ShownTrading::new(&account);
+        assert_eq!(
+            shown.text(),
+            "status     called, liquidation from round 90 on, owes 7 atoms of quote\nposition   -3 lots of instrument 2\n"
+        );
+        let expected = json!({
+            "status": "called",
+            "liquidation_round": 90,
+            "debt_atoms": "7",
+            "positions": [{ "instrument": 2, "lots": -3 }],
+        });
+        assert_eq!(json!(shown), expected);
+    }
+}
