@@ -68,6 +68,10 @@ pub(crate) struct SeatArgs {
     /// Key store of the member's new share.
     #[arg(long, value_name = "KEYSTORE")]
     pub(crate) share_keystore: PathBuf,
+    /// The configuration of the member's validator. Nothing is signed unless the validator can go on with it: it names this share, and
+    /// has all next members as peers.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: Option<PathBuf>,
     /// Where to write the word.
     #[arg(long, value_name = "FILE")]
     pub(crate) out: PathBuf,

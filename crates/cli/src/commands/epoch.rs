@@ -1,6 +1,7 @@
 //! `quorate epoch`: who sits, and how a chain is handed over to the next committee.
 
 mod next;
+mod prepared;
 mod seat;
 
 use std::cmp::Ordering;
@@ -365,6 +366,12 @@ fn seat(args: &SeatArgs, json: bool) -> Result<(), Failure> {
             )
         })
         .or_fail(Kind::File)?;
+    if let Some(config) = &args.config {
+        let share = &args.share_keystore;
+        prepared::require(config, &next, member, share, &passphrase)
+            .with_context(|| format!("nothing is signed: {}", config.display()))
+            .or_fail(Kind::File)?;
+    }
     let names = names(&next, args.rules.unwrap_or(RulesNumber::NEWEST));
     let seat = Seat::sign(member, &share, &names);
     let text = serde_json::to_string_pretty(&seat).or_fail(Kind::Other)?;
@@ -383,6 +390,13 @@ fn seat(args: &SeatArgs, json: bool) -> Result<(), Failure> {
             ("goes on in", format!("epoch {}", seat.epoch)),
             ("rules", format!("up to {}", seat.highest())),
             ("word", args.out.display().to_string()),
+            (
+                "configuration",
+                match &args.config {
+                    Some(config) => format!("{} is ready for the turn", config.display()),
+                    None => "not checked: sign with --config before you hand the word on".into(),
+                },
+            ),
             (
                 "consent",
                 format!(

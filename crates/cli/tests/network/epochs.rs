@@ -11,7 +11,7 @@ use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 
 use crate::committee::{Committee, ended, finished, quorate, until};
 use crate::feeder::Feeder;
-use crate::handover::{newcomer, reshare, run, seat, seats};
+use crate::handover::{CHEAP, newcomer, reshare, run, seat, seats};
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 /// Who leaves, and in whose place the newcomer sits.
@@ -95,6 +95,79 @@ fn configure(committee: &Committee, newcomer: &Config, peer: &Peer) {
     }
 }
 
+/// `epoch seat` signs nothing for a validator that could not go on.
+fn sign_in_vain(committee: &Committee, newcomer: &Peer) {
+    let share = "validator-0/next/key/share.json";
+    let refuses = |reason: &str, spoil: &dyn Fn(&mut Config)| {
+        let mut config = Config::read(&committee.config(0)).unwrap();
+        spoil(&mut config);
+        std::fs::write(committee.path("spoilt.toml"), config.to_toml()).unwrap();
+        let refused = quorate(&["epoch", "seat", "--epoch", "1", "--transcript", "next.bin"])
+            .args(["--genesis", "genesis.json", "--config", "spoilt.toml"])
+            .args(["--share-keystore", share, "--out", "word.json"])
+            .args(["--passphrase-file", "passphrase"])
+            .current_dir(committee.path(""))
+            .output()
+            .unwrap();
+        let story = String::from_utf8_lossy(&refused.stderr);
+        assert_eq!(refused.status.code(), Some(3), "{reason}: {story}");
+        assert!(story.contains(reason), "{story}");
+        assert!(!committee.path("word.json").exists());
+        assert!(!quorate_files::seat::is_taken(&committee.path(share)));
+    };
+    refuses("next_share_keystore = ", &|config| {
+        config.next_share_keystore = None
+    });
+    refuses(&newcomer.identity.to_hex(), &|config| {
+        config.peers.retain(|peer| peer != newcomer)
+    });
+    refuses("not that of member 0", &|config| {
+        config.identity_keystore = committee.path("validator-1/identity.json");
+    });
+    refuses("misspelt.json", &|config| {
+        config.next_share_keystore = Some("misspelt.json".into());
+    });
+    refuses("--lost-disk", &|config| {
+        config.data_dir = "elsewhere".into()
+    });
+    refuses("another chain", &|config| {
+        let mut other = genesis_file::read(&config.genesis).unwrap();
+        other.name = "devnat".into();
+        config.genesis = committee.path("other.json");
+        genesis_file::write_new(&other, &config.genesis).unwrap();
+    });
+    refuses("another passphrase", &|config| {
+        std::fs::create_dir(committee.path("other")).unwrap();
+        run(
+            committee,
+            &[&["keys", "new", "--out", "other"][..], &CHEAP].concat(),
+        );
+        let change = ["keys", "passphrase", "other/identity.json"];
+        run(
+            committee,
+            &[&change[..], &["--new-passphrase-file", "other/passphrase"]].concat(),
+        );
+        config.identity_keystore = committee.path("other/identity.json");
+    });
+}
+
+/// Nor does it sign for a term that has begun, or with a share that has served.
+fn sign_too_late(committee: &Committee) {
+    for (epoch, reason) in [("1", "in epoch 1 already"), ("2", "has served")] {
+        let refused = quorate(&["epoch", "seat", "--epoch", epoch, "--out", "word.json"])
+            .args(["--genesis", "../genesis.json", "--config", "validator.toml"])
+            .args(["--transcript", "key/transcript.bin"])
+            .args(["--share-keystore", "key/share.json"])
+            .args(["--passphrase-file", "../passphrase"])
+            .current_dir(committee.path("validator-0"))
+            .output()
+            .unwrap();
+        let story = String::from_utf8_lossy(&refused.stderr);
+        assert_eq!(refused.status.code(), Some(3), "{story}");
+        assert!(story.contains(reason), "{story}");
+    }
+}
+
 /// `epoch next` says why a committee cannot be named.
 fn name_in_vain(committee: &Committee, newcomer: &Peer) {
     let genesis = genesis_file::read(&committee.path("genesis.json")).unwrap();
@@ -137,6 +210,7 @@ async fn a_chain_goes_on_with_another_committee() {
     addresses.push(peer.address.clone());
     reshare(&committee, &NEXT, &addresses);
     configure(&committee, &newcomer, &peer);
+    sign_in_vain(&committee, &peer);
     let seats = seats(&committee, &NEXT);
     let early = erase(&committee, 0);
     let story = String::from_utf8_lossy(&early.stderr);
@@ -248,6 +322,7 @@ async fn a_chain_goes_on_with_another_committee() {
     );
     assert!(one == other, "two histories");
 
+    sign_too_late(&committee);
     restart_without_old_shares(&mut committee, after).await;
 
     // What both committees left behind is one chain.

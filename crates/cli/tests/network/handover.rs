@@ -143,7 +143,9 @@ pub(crate) fn reshare(committee: &Committee, next: &[&str; 4], addresses: &[Stri
 pub(crate) fn seats(committee: &Committee, members: &[&str]) -> Vec<String> {
     let mut seats: Vec<String> = Vec::new();
     for member in members {
-        seats.extend(["--seat".into(), seat(committee, member, &[])]);
+        let config = format!("{member}/validator.toml");
+        let word = seat(committee, member, &["--config", &config]);
+        seats.extend(["--seat".into(), word]);
     }
     seats
 }
