@@ -222,6 +222,7 @@ fn clients_can_take_the_largest_answers() {
         forked: true,
         next_epoch: Some(u64::MAX),
         has_next_key: true,
+        newcomers: (0..NextCommittee::MEMBERS_MAX.into()).collect(),
     };
     let validator = BeaconValidator {
         identity: key(),

@@ -56,6 +56,8 @@ struct ListedValidator {
     operator: String,
     /// The shards whose newest draw has it.
     shards: Vec<u32>,
+    /// Those of them in which it does not sit yet.
+    awaited_in: Vec<u32>,
 }
 
 async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure> {
@@ -66,7 +68,12 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
     let validators = told.validators.iter().map(|validator| {
         let shards = told.shards.iter();
         let drawn = shards.filter(|shard| shard.drawn.contains(&validator.identity));
+        let awaited_in = drawn.clone().filter(|shard| {
+            let mut places = (0..).zip(&shard.drawn);
+            places.any(|(place, it)| *it == validator.identity && shard.newcomers.contains(&place))
+        });
         ListedValidator {
+            awaited_in: awaited_in.map(|shard| shard.shard).collect(),
             identity: hex::encode(&validator.identity),
             operator: hex::encode(&validator.operator),
             shards: drawn.map(|shard| shard.shard).collect(),
@@ -83,11 +90,10 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
     };
     output::print(json, &listed, |listed| {
         let rows = listed.validators.iter().map(|validator| {
-            let shards: Vec<String> = validator.shards.iter().map(u32::to_string).collect();
             [
                 validator.identity.clone(),
                 validator.operator.clone(),
-                shards.join(" "),
+                numbers(&validator.shards),
             ]
         });
         let table = output::table(["validator", "operator", "drawn for shards"], rows);
@@ -101,15 +107,40 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
                 "the epoch; the rest is this validator's word".to_owned(),
             ),
         ];
+        let awaited = awaited(&listed.validators);
         let ejected = listed.ejected.iter();
         let ejected: String = ejected
             .map(|identity| format!("ejected  {identity}\n"))
             .collect();
         let stopped = listed.stopped.iter();
         let stopped: String = stopped.map(|it| format!("{}\n", it.text())).collect();
-        format!("{}{table}\n{ejected}{stopped}", output::list(head))
+        format!("{}{table}\n{awaited}{ejected}{stopped}", output::list(head))
     })?;
     Ok(())
+}
+
+fn numbers(shards: &[u32]) -> String {
+    let numbers: Vec<String> = shards.iter().map(u32::to_string).collect();
+    numbers.join(" ")
+}
+
+/// Who is drawn and does not sit, and where to learn more.
+fn awaited(validators: &[ListedValidator]) -> String {
+    let awaited = validators.iter().filter(|it| !it.awaited_in.is_empty());
+    let mut lines: String = awaited
+        .map(|it| {
+            format!(
+                "awaited  {} in shards {}\n",
+                it.identity,
+                numbers(&it.awaited_in)
+            )
+        })
+        .collect();
+    if !lines.is_empty() {
+        lines
+            .push_str("Whom a turn waits for: quorate epoch status, at a validator of the shard\n");
+    }
+    lines
 }
 
 /// Where the turn to the next epoch is.

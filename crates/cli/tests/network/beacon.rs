@@ -210,6 +210,14 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert_eq!(members.len(), 4, "{status}");
     assert!(!members.contains(&newcomer.into()), "{status}");
     assert!(status["record"]["epoch"].is_u64(), "{status}");
+    let list = ["validator", "list", "--genesis", &genesis];
+    let listed = finished(&[&["--endpoint", &url], &list[..]].concat());
+    let listed = String::from_utf8_lossy(&listed.stdout);
+    let awaited: Vec<_> = listed
+        .lines()
+        .filter(|it| it.starts_with("awaited"))
+        .collect();
+    assert_eq!(awaited, [format!("awaited  {newcomer} in shards 1 2")]);
 
     // Its key is fresh, and the beacon's word for it makes it no other shard's.
     let show = ["--endpoint", &endpoint, "certificate", "show"];

@@ -111,6 +111,9 @@ pub struct BeaconShard {
     /// How it stands if nothing was heard of it, or it contradicts itself; absent if others take what it says.
     #[prost(message, optional, tag = "9")]
     pub stopped: ::core::option::Option<StoppedShard>,
+    /// Who of `drawn` does not sit yet, by places in that list, ascending from 0.
+    #[prost(uint32, repeated, tag = "10")]
+    pub newcomers: ::prost::alloc::vec::Vec<u32>,
 }
 /// A shard that others take nothing more of, until it has another key.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
