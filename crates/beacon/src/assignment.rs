@@ -119,6 +119,17 @@ impl Assignment {
         registry: &Registry,
         seed: &Hash32,
     ) -> Result<Reassignment, AssignmentError> {
+        self.next_where(|_| true, rule, registry, seed)
+    }
+
+    /// [`Assignment::next`], with step 2 only in shards of which `rotates` is true.
+    pub(crate) fn next_where(
+        &self,
+        rotates: impl Fn(ShardId) -> bool,
+        rule: QuorumRule,
+        registry: &Registry,
+        seed: &Hash32,
+    ) -> Result<Reassignment, AssignmentError> {
         check_seats(self.placement, registry)?;
         let everyone = || registry.keys().iter().copied();
         let mut committees: Vec<Members> = match self.placement {
@@ -126,7 +137,12 @@ impl Assignment {
             Placement::Drawn { .. } | Placement::Partition => (1..)
                 .map(ShardId)
                 .zip(&self.shards)
-                .map(|(shard, members)| remaining(seed, shard, members, rule, registry))
+                .map(|(shard, members)| {
+                    // Where fewer than four are left of a committee, others having taken the rest, nobody is moved.
+                    let swap = rule.swap_max(count(members)).unwrap_or(0);
+                    let swap = if rotates(shard) { swap } else { 0 };
+                    remaining(seed, shard, members, swap, registry)
+                })
                 .collect(),
         };
         match self.placement {
@@ -263,14 +279,12 @@ fn remaining(
     seed: &Hash32,
     shard: ShardId,
     members: &Members,
-    rule: QuorumRule,
+    swap: u32,
     registry: &Registry,
 ) -> Members {
     let registered = members.iter().copied().filter(|key| registry.contains(key));
     let mut order = by_score(seed, shard, registered);
     let exited = members.len() - order.len();
-    // Where fewer than four are left of a committee, others having taken the rest, nobody is moved.
-    let swap = rule.swap_max(count(members)).unwrap_or(0);
     let leaving = position(swap).saturating_sub(exited);
     order.truncate(order.len().saturating_sub(leaving));
     order.into_iter().collect()

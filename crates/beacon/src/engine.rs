@@ -38,6 +38,7 @@
 //! The rules are SH5 to SH9, and SH20 for shards that have stopped.
 
 mod anchor;
+mod draw;
 mod effect;
 mod error;
 mod founding;

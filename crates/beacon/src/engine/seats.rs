@@ -60,9 +60,11 @@ impl DrawnSeats {
 
     /// Who sits next, if these sit and only newcomers of whom `comes` is true can be had.
     ///
-    /// A seat changes hands when the newcomer is there; until then who has it keeps it. And as many stay as can go on without newcomers:
-    /// the next quorum, and 2f + 1 of those who sit. So there always is a next committee, if only of those who sit: none only if they could
-    /// not be drawn at all.
+    /// Seats that rotate in one turn change hands together or not at all, or liars would stay while liars come. So while a newcomer is late
+    /// the others only get seats that are empty, or whose members have `departed`.
+    ///
+    /// As many stay as can go on without newcomers: the next quorum, and 2f + 1 of those who sit. So there always is a next committee, if
+    /// only of those who sit: none only if they could not be drawn at all.
     ///
     /// Of those who have `departed` as few stay as can be, though newcomers must wait for it. They no longer count for their operator, who
     /// would else gain a seat with each identity that it replaces.
@@ -72,22 +74,45 @@ impl DrawnSeats {
         sitting: &[IdentityKey],
         comes: impl Fn(&IdentityKey) -> bool,
     ) -> Option<NextSeats> {
+        let newcomers = self.members.iter().filter(|it| !sitting.contains(it));
+        let mut newcomers: Vec<&IdentityKey> = newcomers.collect();
+        // Another one is first in each term, or a dead one would keep out those behind it.
+        let first = self
+            .epoch
+            .0
+            .checked_rem(newcomers.len().try_into().ok()?)
+            .unwrap_or(0);
+        newcomers.rotate_left(usize::try_from(first).ok()?);
+        // Who is not named here cannot enrol, and is not late.
+        let planned = self.fill(sitting, &newcomers, true)?;
+        let is_there = |seat: &IdentityKey| sitting.contains(seat) || comes(seat);
+        if planned.seats.iter().all(is_there) {
+            return Some(planned);
+        }
+        newcomers.retain(|newcomer| comes(newcomer));
+        self.fill(sitting, &newcomers, false)
+    }
+
+    /// The next committee, with as many of these newcomers as it can take; registered members leave only if it `rotates`.
+    fn fill(
+        &self,
+        sitting: &[IdentityKey],
+        newcomers: &[&IdentityKey],
+        rotates: bool,
+    ) -> Option<NextSeats> {
         let is_drawn = |member: &&IdentityKey| self.members.binary_search(member).is_ok();
         let has_departed = |member: &IdentityKey| self.departed.binary_search(member).is_ok();
         let (mut from, mut leaving): (Vec<&IdentityKey>, Vec<&IdentityKey>) =
             sitting.iter().partition(is_drawn);
         leaving.sort_unstable_by_key(|member| (has_departed(member), *member));
-        let needed = from
-            .len()
-            .max(2 * usize::from(faults_of(sitting.len())) + 1);
         let registered = from.len() + leaving.partition_point(|member| !has_departed(member));
+        let kept = if rotates { from.len() } else { registered };
+        let needed = kept.max(2 * usize::from(faults_of(sitting.len())) + 1);
+        let open = newcomers.len().min(self.members.len().saturating_sub(kept));
         from.extend(leaving);
-        let newcomers = self.members.iter();
-        let newcomers = newcomers.filter(|member| !sitting.contains(member) && comes(member));
-        let newcomers: Vec<&IdentityKey> = newcomers.collect();
         let size = self.members.len().min(sitting.len());
         for most in registered.max(needed)..=sitting.len() {
-            for count in (size.saturating_sub(most)..=newcomers.len()).rev() {
+            for count in (size.saturating_sub(most)..=open).rev() {
                 let least = needed.max(self.members.len().saturating_sub(count));
                 for stay in least.min(most)..=most {
                     let quorum = self.quorum(stay + count);

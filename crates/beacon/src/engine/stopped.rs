@@ -148,6 +148,7 @@ impl Beacon {
             };
             self.state.seats.insert(shard, seats);
         }
+        self.resume_draws(shard);
     }
 
     /// Whom a shard's own members know to be drawn.
@@ -262,6 +263,7 @@ impl Beacon {
             let Some((committee, start, drawn)) = self.heir(shard) else {
                 continue;
             };
+            self.resume_draws(shard);
             let seats = self.seats(shard);
             let shortfall = seats
                 .and_then(|seats| Shortfall::of(committee.members().len(), seats.members.len()));

@@ -128,27 +128,8 @@ impl Beacon {
         seats: &BTreeMap<IdentityKey, EncryptionKey>,
         effects: &mut Vec<Effect>,
     ) {
-        let parameters = &self.state.parameters;
         let registry = self.registry_of(seats).expect("checked at the freeze");
-        let next = self.sitting().next(parameters.quorum(), &registry, &seed);
-        let (placement, shards) = (parameters.rules.placement, parameters.shards);
-        let anew = || {
-            Assignment::first(placement, shards, &registry, &seed)
-                .expect("sizes fit: checked at the freeze")
-        };
-        // Where exits left a shard with too few members, everybody is placed anew.
-        let mut drawn = next.map_or_else(|_| anew(), |next| next.assignment);
-        let lost = (1..).map(ShardId).zip(&self.state.shards);
-        let lost = lost.filter(|(_, state)| state.is_lost());
-        let lost: Vec<ShardId> = lost.map(|(shard, _)| shard).collect();
-        // And so are all members of one that is lost. In a partition that would leave others without members.
-        if let (Placement::Drawn { .. }, false) = (placement, lost.is_empty()) {
-            let anew = anew();
-            for shard in lost {
-                drawn.seat(shard, anew.members(shard).copied());
-            }
-        }
-        self.state.assignment = drawn;
+        self.state.assignment = self.next_assignment(&registry, &seed);
         for shard in (1..=self.state.parameters.shards).map(ShardId) {
             let members = self.state.assignment.members(shard);
             let seats: Vec<Seat> = members
@@ -170,35 +151,6 @@ impl Beacon {
         });
         if self.rules >= TURNS_FROM {
             self.tell_seats(|identity| seats.contains_key(identity));
-        }
-    }
-
-    /// Who goes on sitting if nobody is drawn: a shard that missed a turn has others than were drawn for it, and must hand over from
-    /// those; one that turns by itself still goes over to whom it was told.
-    fn sitting(&self) -> Assignment {
-        let mut sitting = self.state.assignment.clone();
-        for (shard, state) in (1..).map(ShardId).zip(&self.state.shards) {
-            if state.is_lost() {
-                continue;
-            }
-            let successor = state.successor.as_ref().map(|next| &next.committee);
-            if let (None, Some(told)) = (successor, self.state.seats.get(&shard)) {
-                sitting.seat(shard, told.members.iter().copied());
-                continue;
-            }
-            let committee = successor.unwrap_or(&state.term.committee);
-            let members = committee.members().iter();
-            sitting.seat(shard, members.map(|member| member.identity));
-        }
-        sitting
-    }
-
-    /// Who is to sit in a shard next: those that were drawn last, unless it still owes a turn to others.
-    #[must_use]
-    pub fn drawn_for(&self, shard: ShardId) -> Vec<IdentityKey> {
-        match self.state.seats.get(&shard) {
-            Some(told) => told.members.clone(),
-            None => self.state.assignment.members(shard).copied().collect(),
         }
     }
 

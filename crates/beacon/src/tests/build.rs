@@ -97,14 +97,19 @@ pub(super) fn parameters(placement: Placement) -> Parameters {
 }
 
 pub(super) fn founding(placement: Placement) -> Founding {
-    let parameters = parameters(placement);
+    founding_of(placement, VALIDATORS)
+}
+
+pub(super) fn founding_of(placement: Placement, validators: u32) -> Founding {
+    let mut parameters = parameters(placement);
+    parameters.rules.operators = (0..validators.div_ceil(2)).map(operator).collect();
     let first = |number| FirstValidator {
         operator: operator(number / 2),
         identity: identity(number),
         encryption_key: encryption_key(number, 0),
     };
     let seed = Hash32([0x5e; 32]);
-    let registry = Registry::new((0..VALIDATORS).map(identity).collect()).unwrap();
+    let registry = Registry::new((0..validators).map(identity).collect()).unwrap();
     let assignment = Assignment::first(placement, SHARDS, &registry, &seed).unwrap();
     let committees = (1..=SHARDS)
         .map(ShardId)
@@ -115,7 +120,7 @@ pub(super) fn founding(placement: Placement) -> Founding {
         .collect();
     Founding {
         parameters,
-        validators: (0..VALIDATORS).map(first).collect(),
+        validators: (0..validators).map(first).collect(),
         seed,
         committees,
     }

@@ -1,6 +1,7 @@
 //! The engine by hand: one walk through a turn, and every refusal on the way.
 
 mod anchor;
+mod draw;
 mod incoming;
 mod report;
 mod start;

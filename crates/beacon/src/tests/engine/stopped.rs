@@ -23,7 +23,11 @@ fn silent() -> Walk {
 }
 
 fn silent_of(seats: u32) -> Walk {
-    let mut walk = Walk::new(Placement::Drawn { seats });
+    silent_in(Placement::Drawn { seats })
+}
+
+fn silent_in(placement: Placement) -> Walk {
+    let mut walk = Walk::new(placement);
     walk.beacon.set_rules(RulesNumber(2));
     let record = walk.beacon.record().hash();
     walk.take(anchor(naming(&walk.sitting(1), 4, record)));
@@ -462,4 +466,36 @@ fn a_shard_that_speaks_in_each_epoch_is_not_stopped_however_few_it_may_miss() {
     assert_eq!(walk.beacon.record().epoch, Epoch(1));
     let is_stop = |effect: &Effect| matches!(effect, Effect::Stopped { .. });
     assert!(!effects.iter().any(is_stop));
+}
+
+#[test]
+fn a_shard_that_was_lost_goes_on_from_the_draw_of_its_founders() {
+    let mut walk = silent_of(10);
+    turn(&mut walk, 3);
+    let drawn = walk.beacon.drawn_for(SHARD);
+    let mut walk = short_of_three();
+    walk.draw();
+    assert_eq!(walk.beacon.drawn_for(SHARD), drawn);
+}
+
+#[test]
+fn falling_silent_and_coming_back_buys_no_other_draw() {
+    let mut walk = silent();
+    let drawn = walk.drawn(1);
+    turn(&mut walk, 3);
+    assert_ne!(walk.drawn(1), drawn);
+    let newest = walk.beacon.record().hash();
+    walk.take(anchor(naming(&walk.sitting(1), 50, newest)));
+    walk.draw();
+    assert_eq!(walk.drawn(1), drawn);
+}
+
+#[test]
+fn rotation_goes_on_in_a_partition_while_a_shard_is_lost() {
+    let mut walk = silent_in(Placement::Partition);
+    let drawn = walk.drawn(1);
+    assert!((3..12).any(|epoch| {
+        turn(&mut walk, epoch);
+        walk.beacon.drawn_for(SHARD) != drawn
+    }));
 }

@@ -25,13 +25,13 @@ fn by_itself(placement: Placement) -> Walk {
     walk
 }
 
-fn identities(committee: &Committee) -> Vec<IdentityKey> {
+pub(super) fn identities(committee: &Committee) -> Vec<IdentityKey> {
     let members = committee.members().iter();
     members.map(|member| member.identity).collect()
 }
 
 /// The committee that makes a key for a shard if some newcomers never come.
-fn next(walk: &Walk, shard: ShardId, missing: &[IdentityKey]) -> Committee {
+pub(super) fn next(walk: &Walk, shard: ShardId, missing: &[IdentityKey]) -> Committee {
     let sitting = walk.beacon.committee(shard).unwrap();
     let seats = walk.beacon.seats(shard).unwrap();
     let next = seats.next(&identities(sitting), |member| !missing.contains(member));
@@ -41,14 +41,14 @@ fn next(walk: &Walk, shard: ShardId, missing: &[IdentityKey]) -> Committee {
 }
 
 /// What a shard's certified state shows at a height.
-fn shown(walk: &Walk, next: &Committee, height: u64) -> Succession {
+pub(super) fn shown(walk: &Walk, next: &Committee, height: u64) -> Succession {
     let sitting = walk.beacon.committee(next.shard()).unwrap();
     let seats = walk.beacon.seats(next.shard()).unwrap();
     let (certificate, proof) = certified_state(sitting, height, next);
     Succession::of(next, seats, &identities(sitting), certificate, proof).unwrap()
 }
 
-fn succession(shown: &Succession) -> Operation {
+pub(super) fn succession(shown: &Succession) -> Operation {
     Operation::Succession(Box::new(shown.clone()))
 }
 
@@ -279,7 +279,8 @@ fn by_hand_committees_turn_as_ever() {
 fn told(members: Vec<IdentityKey>, departed: &[IdentityKey]) -> DrawnSeats {
     DrawnSeats {
         shard: SHARD,
-        epoch: Epoch(1),
+        // The lowest identity is first.
+        epoch: Epoch(0),
         drawn: Epoch(1),
         until: Height(9),
         quorum_per_mille: 667,
@@ -310,7 +311,7 @@ fn an_operator_gains_no_seat_by_replacing_its_validator_while_others_join() {
 }
 
 #[test]
-fn who_is_to_leave_by_lot_stays_for_a_committee_to_grow() {
+fn who_is_to_rotate_out_stays_for_a_committee_to_grow() {
     let keys = ascending();
     let next = told(keys[1..].to_vec(), &[]).next(&keys[..5], |_| true);
     assert_eq!(next.unwrap().seats.len(), 7);
@@ -321,6 +322,25 @@ fn a_committee_that_grows_needs_nobody_who_has_departed() {
     let keys: Vec<IdentityKey> = (0..12).map(identity).collect();
     let next = told(keys[2..].to_vec(), &keys[..2]).next(&keys[..7], |_| true);
     assert_eq!(next.unwrap().seats, keys[2..9]);
+}
+
+#[test]
+fn a_dead_newcomer_keeps_no_other_from_an_open_seat() {
+    // Four take one newcomer at a time. The first was rotated out, the second has departed.
+    let keys = ascending();
+    for (dead, living) in [(keys[4], keys[5]), (keys[5], keys[4])] {
+        let mut sitting = keys[..4].to_vec();
+        for epoch in [Epoch(1), Epoch(2)] {
+            let seats = DrawnSeats {
+                epoch,
+                ..told(keys[2..6].to_vec(), &keys[1..2])
+            };
+            let named = seats.next(&sitting, |_| true).unwrap().seats;
+            let enrols = |member: &IdentityKey| named.contains(member) && *member != dead;
+            sitting = seats.next(&sitting, enrols).unwrap().seats;
+        }
+        assert_eq!(sitting, [keys[0], keys[2], keys[3], living]);
+    }
 }
 
 #[test]
@@ -362,6 +382,10 @@ proptest! {
         let stay = next.seats.iter().filter(|seat| sitting.contains(seat)).count();
         let newcomers = next.seats.iter().filter(|seat| !sitting.contains(seat));
         prop_assert!(newcomers.clone().all(there));
+        if Some(&next) != seats.next(&sitting, |_| true).as_ref() {
+            let is_kept = |member| next.seats.contains(member) || seats.departed.contains(member);
+            prop_assert!(sitting.iter().all(is_kept));
+        }
         prop_assert!(stay >= usize::from(next.quorum));
         prop_assert!(stay > (sitting.len() - 1) / 3 * 2);
         prop_assert_eq!(seats.quorum(next.seats.len()), Some(next.quorum));

@@ -154,8 +154,7 @@ fn who_registers_after_the_freeze_is_drawn_an_epoch_later() {
 
 /// A member's departure, in its operator's next word.
 pub(super) fn leaves(walk: &Walk, member: IdentityKey) -> Operation {
-    let number = (0..VALIDATORS).find(|number| identity(*number) == member);
-    let owner = operator(number.unwrap() / 2);
+    let owner = operator(u32::from_be_bytes(*member.0.first_chunk().unwrap()) / 2);
     Operation::Depart(depart(owner, walk.beacon.sequence(&owner), member))
 }
 
