@@ -151,3 +151,23 @@ fn a_shard_that_missed_a_draw_can_go_over_by_hand_after_the_beacons_upgrade() {
     walk.draw();
     assert_eq!(newcomers(&walk).len(), 1, "three of four must stay");
 }
+
+#[test]
+fn a_shard_that_an_exit_leaves_too_small_is_filled_without_placing_all_anew() {
+    // Five, four and four, none of whom go over.
+    let beacon = Beacon::new(founding_of(Placement::Partition, 13), &Fake).unwrap();
+    let mut walk = Walk { beacon };
+    walk.beacon.set_rules(RulesNumber(2));
+    walk.turn(&[], 0);
+    let before = [1, 2, 3].map(|shard| walk.drawn(shard));
+    assert_ne!(before, [1, 2, 3].map(|shard| sitting(&walk, shard)));
+    walk.take(in_epoch(
+        walk.beacon.record().epoch,
+        leaves(&walk, before[2][0]),
+    ));
+    walk.draw();
+    for (shard, before) in (1..).zip(before) {
+        let drawn = walk.drawn(shard);
+        assert!(drawn.iter().filter(|it| before.contains(it)).count() >= 3);
+    }
+}
