@@ -353,13 +353,14 @@ fn a_shard_is_told_who_has_left_the_register() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 4_000, ..ProptestConfig::default() })]
 
     #[test]
     fn there_always_is_a_next_committee_that_may_follow(
         sitting in prop::collection::btree_set(0u32..60, 4..40),
         drawn in prop::collection::btree_set(0u32..60, 4..40),
-        comes: [bool; 60],
+        comes in prop_oneof![any::<[bool; 60]>(), Just([true; 60])],
+        epoch: u64,
         departed in prop::collection::btree_set(0u32..60, 0..30),
         quorum_per_mille in 0u32..=1_000,
         shortfall in prop::option::of((4u16..60, 1u16..20)),
@@ -369,6 +370,7 @@ proptest! {
         };
         let (sitting, members) = (keys(&sitting), keys(&drawn));
         let seats = DrawnSeats {
+            epoch: Epoch(epoch),
             quorum_per_mille,
             shortfall: shortfall.map(|(drawn, spare)| Shortfall { drawn, spare }),
             ..told(members, &keys(&departed))
