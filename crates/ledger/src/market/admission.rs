@@ -203,7 +203,7 @@ impl MarketAdmission {
         let signed = prepared.signed();
         let unpaid = self
             .unpaid
-            .claim(&signed.operation, now_round, &self.limits)?;
+            .claim(&signed.operation, now_round, &self.market, &self.limits)?;
         if signed.operation.valid_until_round < now_round {
             return Err(RejectCode::Expired.into());
         }

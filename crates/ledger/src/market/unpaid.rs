@@ -1,11 +1,15 @@
 //! Pending operations that no account signs, and so nobody pays for. Anybody can wrap the same one in any number of envelopes, also in
 //! ones that are sure to be refused: none of that may keep out prices, or what keepers ask for.
 
+mod oracles;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_settlement::{Body, Market, Operation};
 use quorate_types::{Encode, FeedId, InstrumentId, RejectCode, Round, TransactionId};
 
+use self::oracles::{OracleClaim, Oracles};
+use super::SharedMarket;
 use crate::admission::{AdmissionError, AdmissionLimits};
 use crate::signatures::GROUP_SIGNED_MAX;
 
@@ -23,6 +27,7 @@ pub(super) struct Unpaid {
     sure: BTreeMap<TransactionId, Statement>,
     /// How many prices were admitted: each allows for funding anew.
     prices: u64,
+    oracles: Oracles,
 }
 
 /// The place of one operation.
@@ -31,6 +36,7 @@ pub(super) struct Claim {
     room: Room,
     asked: Option<Asked>,
     statement: Option<Statement>,
+    oracle: Option<OracleClaim>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,6 +73,7 @@ impl Unpaid {
         &self,
         operation: &Operation,
         now: Round,
+        market: &SharedMarket,
         limits: &AdmissionLimits,
     ) -> Result<Option<Claim>, AdmissionError> {
         let body = &operation.body;
@@ -118,6 +125,7 @@ impl Unpaid {
             room,
             asked,
             statement,
+            oracle: self.oracles.claim(body, is_sure, market)?,
         }))
     }
 
@@ -128,6 +136,9 @@ impl Unpaid {
         self.sure
             .extend(claim.statement.filter(|_| is_sure).map(|it| (id, it)));
         self.prices += u64::from(claim.statement == Some(Statement::Price));
+        if let Some(claim) = claim.oracle {
+            self.oracles.add(claim);
+        }
         self.pending.insert(id, claim);
     }
 
@@ -139,6 +150,9 @@ impl Unpaid {
             .entry(claim.room)
             .and_modify(|count| *count -= 1);
         self.sure.remove(id);
+        if let Some(claim) = claim.oracle {
+            self.oracles.remove(claim);
+        }
         if let Some(asked) = claim.asked {
             self.asked.remove(&asked);
         }

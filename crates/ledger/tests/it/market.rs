@@ -11,13 +11,15 @@ use quorate_settlement::{
     SignedOrder,
 };
 use quorate_types::{
-    AccountId, Bucket, ChainId, Decode, Encode, EntryKey, Genesis, Hash32, InstrumentId,
-    MarketGenesisError, Outcome, RejectCode, Round, RulesNumber, ShardId, StateKey, TransactionId,
+    AccountId, Bucket, ChainId, Decode, Encode, EntryKey, FeedId, Genesis, GenesisFeed, Hash32,
+    InstrumentId, MarketGenesisError, Outcome, RejectCode, Round, RulesNumber, ShardId, StateKey,
+    TransactionId,
 };
 
 use crate::support::{block, codes, commit, genesis};
 
 mod admission;
+mod oracles;
 
 const PERPETUAL: InstrumentId = InstrumentId(1);
 const PRICE: i64 = 200_000_000_000;
@@ -36,10 +38,20 @@ impl World {
     }
 
     fn under(rules: RulesNumber) -> Self {
+        Self::with_feeds(rules, 1)
+    }
+
+    /// Feeds are numbered from 1.
+    fn with_feeds(rules: RulesNumber, count: u32) -> Self {
         let mut keys = Keys::new(3);
         let mut genesis = genesis(&[], 0);
         genesis.rules = rules;
         keys.settle(&mut genesis, 1_000_000 * DOLLAR);
+        let feeds = &mut genesis.market.as_mut().unwrap().feeds;
+        for id in (2..=count).map(FeedId) {
+            feeds.push(GenesisFeed { id, ..feeds[0] });
+        }
+        keys.join(&genesis);
         let ledger = Ledger::genesis(&genesis).unwrap();
         let mut world = Self {
             keys,

@@ -1,7 +1,7 @@
 //! What can be said of operations that change prices without carrying them out, which takes long. They cost nothing, and anybody can
 //! repeat old ones.
 
-use quorate_margin::Terms;
+use quorate_margin::{Terms, check_price};
 use quorate_types::{InstrumentId, RejectCode};
 
 use super::Market;
@@ -49,6 +49,7 @@ impl Market {
         if statement.chain != self.facts.chain {
             return Err(RejectCode::WrongChain);
         }
+        check_price(statement.price).map_err(|_| RejectCode::Overflow)?;
         let of_expiry = self.instruments.values().filter(|instrument| {
             instrument.feed == statement.feed
                 && instrument.contract.terms().expiry_ms() == Some(statement.expiry_ms)

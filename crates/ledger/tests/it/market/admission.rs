@@ -15,16 +15,19 @@ use quorate_types::{
 use super::{DOLLAR, PERPETUAL, PRICE, World, doubt};
 use crate::support::codes;
 
-const ME: u16 = 2;
+pub(super) const ME: u16 = 2;
 
-struct Gate {
-    world: World,
+pub(super) struct Gate {
+    pub(super) world: World,
     admission: MarketAdmission,
 }
 
 impl Gate {
     fn new() -> Self {
-        let world = World::new();
+        Self::over(World::new())
+    }
+
+    pub(super) fn over(world: World) -> Self {
         let of = (world.ledger.snapshot(), world.ledger.market().unwrap());
         let limits = AdmissionLimits::default();
         Self {
@@ -34,7 +37,10 @@ impl Gate {
     }
 
     /// The verdicts on the operation's accounts, in the order of their owners.
-    fn offer(&mut self, signed: &SignedOperation) -> Result<Vec<Verdict>, AdmissionError> {
+    pub(super) fn offer(
+        &mut self,
+        signed: &SignedOperation,
+    ) -> Result<Vec<Verdict>, AdmissionError> {
         let bytes = signed.to_bytes();
         let snapshot = self.world.ledger.snapshot();
         let (_, authentic) = AuthenticatedOperation::batch([bytes.as_slice()], &snapshot).remove(0);
@@ -48,7 +54,7 @@ impl Gate {
     }
 
     /// What the validator's own block carries is no longer pending afterwards.
-    fn commit(&mut self, author: u16, operations: &[SignedOperation]) -> Execution {
+    pub(super) fn commit(&mut self, author: u16, operations: &[SignedOperation]) -> Execution {
         let commit = self.world.commit_of(author, operations);
         let execution = self.world.ledger.execute(&commit).unwrap();
         self.admission.settle(&commit, &execution);
