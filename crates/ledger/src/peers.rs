@@ -278,7 +278,8 @@ impl Peers {
             let rules = state.rules();
             !rules.is_broken(crate::duties::Mutation::StoppedTaken)
         });
-        if last.is_some_and(|last| header.epoch <= last.epoch) {
+        // The first key signs for any epoch, so only a fresh one ends a stop.
+        if last.is_some_and(|last| header.epoch <= last.epoch || fresh.is_none()) {
             return Err(RejectCode::OtherEpoch);
         }
         peer.require_certified(certificate, fresh.as_ref())?;

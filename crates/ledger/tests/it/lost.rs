@@ -243,10 +243,14 @@ fn nothing_more_is_taken_of_a_shard_that_has_stopped() {
     let mut lost = Ledger::genesis(&world.shards[0]).unwrap();
     let first = block(&world.shards[0], 0, 1, &[]);
     lost.execute(&commit(1, vec![first])).unwrap();
-    let certificate = world.certify(lost.head().clone());
     let bundle = bundle_for(lost.snapshot().sealed().unwrap(), OTHER, 0).unwrap();
-    let delivery = Transaction::delivery(genesis.chain_id(), OTHER, certificate, bundle.to_bytes());
-    let delivery = SignedTransaction::new(delivery, Vec::new()).to_bytes();
+    let [delivery, postdated] = [0, 1].map(|epoch| {
+        let mut header = lost.head().clone();
+        header.epoch = Epoch(epoch);
+        let (chain, certificate) = (genesis.chain_id(), world.certify(header));
+        let delivery = Transaction::delivery(chain, OTHER, certificate, bundle.to_bytes());
+        SignedTransaction::new(delivery, Vec::new()).to_bytes()
+    });
     // Looked at long before its turn.
     let late = block(genesis, 1, 90, std::slice::from_ref(&delivery));
     let prepared = PreparedBlock::new(&late, &other.snapshot());
@@ -289,6 +293,11 @@ fn nothing_more_is_taken_of_a_shard_that_has_stopped() {
     assert_eq!(again, Some(RejectCode::OtherEpoch));
     let (refused, _) = order(delivery);
     assert_eq!(refused, Some(RejectCode::OtherEpoch));
+    assert_eq!(
+        order(postdated).0,
+        refused,
+        "the same key names a later epoch"
+    );
     let next = commit(other.head().height.0 + 1, vec![late]);
     let done = other.execute_prepared(&next, vec![prepared]).unwrap();
     assert_eq!(codes(&done), [refused]);
