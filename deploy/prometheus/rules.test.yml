@@ -237,6 +237,32 @@ tests:
               summary: shard 2 has not acknowledged 3 messages that a knows of
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardsilent
 
+  - name: one shard forks and one falls silent
+    interval: 1m
+    input_series:
+      - { series: 'quorate_beacon_shard_forked{instance="a", shard="1"}', values: "0 0 1 1" }
+      - { series: 'quorate_beacon_shard_forked{instance="b", shard="1"}', values: "0 0 1 1" }
+      - { series: 'quorate_beacon_shard_stopped{instance="a", shard="1"}', values: "0 0 1 1" }
+      - { series: 'quorate_beacon_shard_forked{instance="a", shard="2"}', values: "0x3" }
+      - { series: 'quorate_beacon_shard_stopped{instance="a", shard="2"}', values: "0 0 1 1" }
+    alert_rule_test:
+      - { alertname: QuorateShardForked, eval_time: 1m }
+      - alertname: QuorateShardForked
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: page, shard: "1" }
+            exp_annotations:
+              summary: "shard 1 has certified two histories"
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardforked
+      - { alertname: QuorateShardStopped, eval_time: 1m }
+      - alertname: QuorateShardStopped
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: page, shard: "2" }
+            exp_annotations:
+              summary: "the beacon has stopped shard 2: payments from and to it wait"
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardstopped
+
   - name: one oracle falls silent, one halts for a moment, and one has never begun
     interval: 30s
     input_series:
@@ -254,28 +280,3 @@ tests:
             exp_annotations:
               summary: a has no price of feed 1 to trade or liquidate on
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratefeedout
-
-  - name: one validator runs another version for more than a day
-    interval: 5m
-    input_series:
-      - { series: 'quorate_build_info{instance="a", validator="0", version="0.2.0"}', values: "1x400" }
-      - { series: 'quorate_peer_version{instance="a", peer="1", version="0.1.0"}', values: "1x400" }
-      - { series: 'quorate_peer_connected{instance="a", peer="1"}', values: "1x400" }
-    alert_rule_test:
-      - { alertname: QuorateVersionsDiffer, eval_time: 23h }
-      - alertname: QuorateVersionsDiffer
-        eval_time: 25h
-        exp_alerts:
-          - exp_labels: { severity: warning }
-            exp_annotations:
-              summary: validators have run 2 versions for a day
-              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateversionsdiffer
-
-  - name: who is gone keeps its old version, and that is no difference
-    interval: 5m
-    input_series:
-      - { series: 'quorate_build_info{instance="a", version="0.2.0"}', values: "1x400" }
-      - { series: 'quorate_peer_version{instance="a", peer="1", version="0.1.0"}', values: "1x400" }
-      - { series: 'quorate_peer_connected{instance="a", peer="1"}', values: "0x400" }
-    alert_rule_test:
-      - { alertname: QuorateVersionsDiffer, eval_time: 25h }

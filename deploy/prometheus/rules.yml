@@ -119,6 +119,43 @@ groups:
           summary: "shard {{ $labels.shard }} has not acknowledged {{ $value }} messages that {{ $labels.instance }} knows of"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardsilent
 
+      # What validators of a beacon say of its shards, once for all of them.
+      - alert: QuorateShardForked
+        expr: max by (shard) (quorate_beacon_shard_forked) == 1
+        labels:
+          severity: page
+        annotations:
+          summary: "shard {{ $labels.shard }} has certified two histories"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardforked
+
+      - alert: QuorateShardStopped
+        expr: max by (shard) (quorate_beacon_shard_stopped unless quorate_beacon_shard_forked == 1) == 1
+        labels:
+          severity: page
+        annotations:
+          summary: "the beacon has stopped shard {{ $labels.shard }}: payments from and to it wait"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardstopped
+
+      - alert: QuorateNewcomerAwaited
+        expr: max by (shard) (quorate_beacon_shard_awaited unless quorate_beacon_shard_stopped == 1) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "validators that are drawn for shard {{ $labels.shard }} do not sit there"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratenewcomerawaited
+
+      # For epochs of a day, with turns of a day at most.
+      - alert: QuorateShardNotTurning
+        expr: >
+          max by (shard) (quorate_beacon_shard_epoch unless quorate_beacon_shard_stopped == 1)
+          == max by (shard) (quorate_beacon_shard_epoch offset 3d)
+        labels:
+          severity: warning
+        annotations:
+          summary: "shard {{ $labels.shard }} has had the same term for three days"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardnotturning
+
       # A feed that has never had a price has no age, and no positions.
       - alert: QuorateFeedOut
         expr: quorate_feed_fresh == 0 and quorate_feed_age_seconds

@@ -1,5 +1,6 @@
 //! What a validator tells Prometheus about itself.
 
+mod beacon;
 mod feeds;
 mod latency;
 pub(crate) mod text;
@@ -14,6 +15,7 @@ use prometheus_client::registry::Registry;
 use quorate_types::{Committee, Header, RejectCode, ValidatorIndex};
 use quorate_validator::PoolLimits;
 
+use beacon::BeaconMetrics;
 use feeds::Feeds;
 use latency::LatencyHistogram;
 
@@ -192,6 +194,8 @@ pub struct Metrics {
     pub shard_unacknowledged: Family<ShardLabel, Gauge>,
     /// How the prices of a market stand.
     pub(crate) feeds: Feeds,
+    /// How the shards of a beacon stand.
+    pub(crate) beacon: BeaconMetrics,
 }
 
 impl Metrics {
@@ -401,6 +405,7 @@ impl Metrics {
             help,
             self.shard_unacknowledged.clone(),
         );
+        self.beacon.register(&mut registry);
         self.feeds.register(&mut registry);
         registry
     }

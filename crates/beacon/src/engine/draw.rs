@@ -23,6 +23,17 @@ impl Beacon {
         }
     }
 
+    /// The places in [`Beacon::drawn_for`] of those who do not sit.
+    #[must_use]
+    pub fn newcomers(&self, shard: ShardId) -> Vec<u32> {
+        let sitting = self.committee(shard);
+        let is_new = |member| sitting.is_none_or(|it| it.index_of(&member).is_none());
+        let drawn = (0..).zip(self.drawn_for(shard));
+        drawn
+            .filter_map(|(place, member)| is_new(member).then_some(place))
+            .collect()
+    }
+
     /// The next committees, of a registry whose size fits.
     pub(super) fn next_assignment(&self, registry: &Registry, seed: &Hash32) -> Assignment {
         let parameters = &self.state.parameters;

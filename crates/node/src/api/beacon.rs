@@ -127,7 +127,7 @@ fn describe(beacon: &Beacon) -> GetBeaconResponse {
                 epoch: beacon.key(shard).map(|key| key.epoch.0),
                 anchored_height: beacon.anchored(shard).map(|height| height.0),
                 drawn: beacon.drawn_for(shard).iter().map(key).collect(),
-                newcomers: newcomers(beacon, shard),
+                newcomers: beacon.newcomers(shard),
                 ready: beacon.successor(shard).is_some(),
                 forked: beacon.is_forked(shard),
                 next_epoch: beacon.seats(shard).map(|seats| seats.epoch.0),
@@ -156,16 +156,6 @@ fn describe(beacon: &Beacon) -> GetBeaconResponse {
             .collect(),
         ejected: beacon.ejected().map(key).collect(),
     }
-}
-
-/// The places among the drawn of those who do not sit.
-fn newcomers(beacon: &Beacon, shard: ShardId) -> Vec<u32> {
-    let sitting = beacon.committee(shard);
-    let is_new = |member| sitting.is_none_or(|it| it.index_of(&member).is_none());
-    let drawn = (0..).zip(beacon.drawn_for(shard));
-    drawn
-        .filter_map(|(place, member)| is_new(member).then_some(place))
-        .collect()
 }
 
 fn key(key: &IdentityKey) -> Bytes {

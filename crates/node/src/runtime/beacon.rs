@@ -12,6 +12,7 @@ use super::error::NodeError;
 use super::shared::Shared;
 use super::submit::RETRY_POOL;
 use crate::api::{Accepted, SubmitError};
+use crate::metrics::Metrics;
 
 /// The beacon's newest state, and the operations that wait for it.
 pub(crate) struct BeaconDesk {
@@ -42,6 +43,12 @@ impl BeaconDesk {
                 waits.join(" ")
             ))
         })
+    }
+
+    /// Shows how the shards stand. For the thread that executes: any other would wait for the beacon's lock.
+    #[inline]
+    pub(super) fn measure(&self, metrics: &Metrics) {
+        self.beacon.with(|beacon| metrics.beacon.show(beacon));
     }
 
     /// What is pending.

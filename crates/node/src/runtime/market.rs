@@ -49,6 +49,7 @@ impl Shared {
             return desk.admission().settle(commit, execution);
         }
         if let Some(desk) = &self.beacon {
+            desk.measure(&self.metrics);
             return desk.admission().settle(execution);
         }
         self.admission
