@@ -233,6 +233,11 @@ impl Beacon {
             _ => state.forked = true,
         }
         effects.push(Effect::Forked { shard, epoch });
+        // The next record may be days away, and others would credit both histories until then.
+        if self.rules >= TURNS_FROM && self.is_forked(shard) {
+            self.stop(shard, effects);
+            self.issue_if_all_turned(effects);
+        }
         Ok(())
     }
 

@@ -234,7 +234,7 @@ pub enum BeaconError {
         /// The committee's.
         found: u16,
     },
-    /// The group key is in use, here or in another shard, or is the beacon's.
+    /// The group key is the beacon's, or one that the shard has already; in a genesis, also another shard's.
     #[error("the group key of shard {shard} is no fresh one")]
     KeyUsed {
         /// The shard.

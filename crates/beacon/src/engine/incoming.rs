@@ -97,13 +97,14 @@ impl Beacon {
         }
     }
 
-    /// Whether a group key is any shard's: sitting, just ended or next.
-    pub(super) fn is_key_used(&self, key: &ThresholdKey) -> bool {
+    /// Whether a group key is this shard's: sitting, just ended or next. Those of others do not count: nobody proves to have a key, so a
+    /// captured shard could name the one that another has just made, and keep that from ever turning.
+    pub(super) fn is_key_used(&self, shard: ShardId, key: &ThresholdKey) -> bool {
         #[cfg(test)]
         if self.is_mutant(Mutation::OldKey) {
             return false;
         }
-        self.state.shards.iter().any(|shard| {
+        self.shard(shard).is_ok_and(|shard| {
             let ended = shard.ended.as_ref().map(|ended| &ended.term.committee);
             let next = shard.successor.as_ref().map(|next| &next.committee);
             let committees = [Some(&shard.term.committee), ended, next];

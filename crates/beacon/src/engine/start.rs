@@ -131,7 +131,7 @@ impl Shard {
 }
 
 /// Checks what can be checked of a committee without its ceremony: that it is the one that was drawn, and its keys. That
-/// the group key is used nowhere else is the caller's to check.
+/// the group key is a fresh one is the caller's to check.
 ///
 /// Its quorum is that of its size, unless it must be a `raised` one.
 pub(super) fn check_committee(

@@ -36,32 +36,41 @@ impl Beacon {
             most
         };
         for shard in (1..=self.state.parameters.shards).map(ShardId) {
-            let told = self.state.seats.get(&shard).cloned();
             let state = self.shard_mut(shard);
             let is_silent = epoch.0.saturating_sub(state.anchor.epoch.0) >= most;
-            match &mut state.stopped {
-                Some(stopped) if stopped.is_back && is_silent => {
-                    // Once more. What the others have answered still holds.
-                    (stopped.is_back, stopped.last, stopped.told) = (false, None, told);
-                }
-                None if state.hears && (is_silent || state.forked) => {
-                    state.stopped = Some(Stopped {
-                        since: epoch,
-                        last: None,
-                        answers: SortedMap::new(),
-                        is_back: false,
-                        told,
-                    });
-                    effects.push(Effect::Stopped {
-                        shard,
-                        epoch: state.term.key.epoch,
-                    });
-                }
-                _ => continue,
+            // It may have forked under rules 1, where nothing is stopped.
+            if (state.hears && is_silent) || state.forked {
+                self.stop(shard, effects);
             }
-            state.successor = None;
-            self.state.seats.remove(&shard);
         }
+    }
+
+    /// Tells the others to take nothing more of a shard, unless it is lost already.
+    pub(super) fn stop(&mut self, shard: ShardId, effects: &mut Vec<Effect>) {
+        let (since, told) = (self.state.record.epoch, self.seats(shard).cloned());
+        let state = self.shard_mut(shard);
+        match &mut state.stopped {
+            Some(stopped) if stopped.is_back => {
+                // Once more. What the others have answered still holds.
+                (stopped.is_back, stopped.last, stopped.told) = (false, None, told);
+            }
+            Some(_) => return,
+            None => {
+                state.stopped = Some(Stopped {
+                    since,
+                    last: None,
+                    answers: SortedMap::new(),
+                    is_back: false,
+                    told,
+                });
+                effects.push(Effect::Stopped {
+                    shard,
+                    epoch: state.term.key.epoch,
+                });
+            }
+        }
+        state.successor = None;
+        self.state.seats.remove(&shard);
     }
 
     /// Takes the newest certificate that somebody still has of a shard that has stopped: there its next committee would go on. If it names
@@ -225,7 +234,7 @@ impl Beacon {
             let epoch = seats.drawn;
             return Err(BeaconError::SuccessorWaits { shard, epoch });
         }
-        if self.is_key_used(committee.group_key()) {
+        if self.is_key_used(shard, committee.group_key()) {
             return Err(BeaconError::KeyUsed { shard });
         }
         let members = committee.members().iter().map(|member| member.identity);

@@ -64,7 +64,7 @@ impl Beacon {
         if !allowed {
             return Err(BeaconError::OtherMembers { shard });
         }
-        if self.is_key_used(&succession.group_key) {
+        if self.is_key_used(shard, &succession.group_key) {
             return Err(BeaconError::KeyUsed { shard });
         }
         let quorum = seats.quorum(members.len());

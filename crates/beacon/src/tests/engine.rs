@@ -2,6 +2,7 @@
 
 mod anchor;
 mod draw;
+mod fork;
 mod incoming;
 mod report;
 mod start;

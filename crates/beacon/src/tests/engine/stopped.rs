@@ -18,7 +18,7 @@ use crate::engine::{Beacon, BeaconError, Effect, Operation, Succession};
 const SHARD: ShardId = ShardId(1);
 
 /// A beacon that has heard nothing of shard 1 since a certificate of height 4.
-fn silent() -> Walk {
+pub(super) fn silent() -> Walk {
     silent_of(4)
 }
 
@@ -93,6 +93,15 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     turn(&mut walk, 3);
     assert!(walk.beacon.is_vacant(SHARD));
     let founders = founders(&walk, 500);
+    // Another shard may have named their key first; the lost one's own is no fresh one.
+    for (of, verdict) in [(2, Ok(())), (1, Err(BeaconError::KeyUsed { shard: SHARD }))] {
+        let (seats, key) = (
+            walk.beacon.seats(SHARD).unwrap(),
+            *walk.sitting(of).group_key(),
+        );
+        let named = committee(SHARD, seats.epoch, key, &seats.members);
+        assert_eq!(walk.beacon.clone().found(&named), verdict);
+    }
     walk.beacon.found(&founders).unwrap();
     assert!(!walk.beacon.is_vacant(SHARD));
 
@@ -422,34 +431,6 @@ fn old_words_do_not_bring_a_shard_back() {
     let shown = Succession::of(&next, &seats, &members, certificate, proof).unwrap();
     let refused = walk.refuse(Operation::Succession(Box::new(shown)));
     assert_eq!(refused, BeaconError::Stopped { shard: SHARD });
-}
-
-#[test]
-fn a_shard_that_contradicts_itself_is_stopped_at_once() {
-    let mut walk = Walk::new(Placement::Drawn { seats: 4 });
-    walk.beacon.set_rules(RulesNumber(2));
-    let sitting = walk.sitting(1);
-    let record = walk.beacon.record().hash();
-    walk.take(anchor(naming(&sitting, 4, record)));
-    let twin = |salt| Box::new(certificate(&sitting, 9, NONE, salt));
-    walk.take(Operation::Fraud {
-        first: twin(1),
-        second: twin(2),
-    });
-    assert_eq!(walk.beacon.stopped(SHARD), None);
-    walk.draw();
-    let wait = walk.beacon.parameters().rules.turn_length;
-    let effects = walk.pass(wait);
-    let epoch = Epoch(0);
-    assert!(effects.contains(&Effect::Stopped {
-        shard: SHARD,
-        epoch
-    }));
-    // Of the two histories nobody knows which one goes on, but for what is anchored.
-    let above = walk.refuse(anchor(certificate(&sitting, 9, NONE, 1)));
-    assert_eq!(above, BeaconError::Forked { shard: SHARD });
-    walk.take(anchor(naming(&sitting, 4, record)));
-    assert_eq!(walk.beacon.stopped(SHARD).unwrap().shown, Some(Height(4)));
 }
 
 #[test]

@@ -19,7 +19,7 @@ use crate::engine::{
 
 const SHARD: ShardId = ShardId(1);
 
-fn by_itself(placement: Placement) -> Walk {
+pub(super) fn by_itself(placement: Placement) -> Walk {
     let mut walk = Walk::new(placement);
     walk.beacon.set_rules(RulesNumber(2));
     walk
@@ -94,6 +94,28 @@ fn the_next_record_names_whoever_has_made_a_key() {
             }
         }
     }
+}
+
+#[test]
+fn a_shard_turns_though_another_has_named_its_key() {
+    let mut walk = by_itself(Placement::Everyone);
+    walk.draw();
+    let (made, captured) = (next(&walk, SHARD, &[]), ShardId(2));
+    let copy = committee(captured, Epoch(1), *made.group_key(), &identities(&made));
+    for next in [&copy, &made, &next(&walk, ShardId(3), &[])] {
+        walk.take(succession(&shown(&walk, next, 7)));
+    }
+    assert_eq!(walk.beacon.committee(SHARD), Some(&made));
+
+    // What it certifies is its own word alone.
+    let own = certificate(&made, 9, CommitteeHash::ZERO, 0);
+    let mut moved = certificate(&copy, 9, CommitteeHash::ZERO, 0);
+    moved.signature = own.signature;
+    let false_one = BeaconError::ShardSignature { shard: captured };
+    assert_eq!(walk.refuse(anchor(moved)), false_one);
+    walk.take(anchor(own));
+    let anchored = [SHARD, captured].map(|shard| walk.beacon.anchored(shard));
+    assert_eq!(anchored, [Some(Height(9)), Some(Height(7))]);
 }
 
 #[test]
