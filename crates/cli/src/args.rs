@@ -170,7 +170,7 @@ pub(crate) enum Command {
     /// Reads accounts, with proof.
     #[command(subcommand)]
     Account(AccountCommand),
-    /// Fetches and verifies finality certificates.
+    /// Fetches and verifies finality certificates, and reports forks.
     #[command(subcommand)]
     Certificate(CertificateCommand),
     /// Writes proofs into files, and verifies such files without a network.
@@ -340,6 +340,16 @@ pub(crate) enum CertificateCommand {
         /// The genesis file whose group key is trusted. Either this or --group-key is needed.
         #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
         genesis: Option<PathBuf>,
+    },
+    /// Shows the beacon at --endpoint two certificates of a shard that exclude each other, which stops that shard for good.
+    Report {
+        /// What `certificate show --json` printed.
+        first: PathBuf,
+        /// The same of another header of that height, or of one above the last of that term.
+        second: PathBuf,
+        /// Any genesis file of the network.
+        #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
+        genesis: PathBuf,
     },
 }
 

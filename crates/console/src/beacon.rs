@@ -1,7 +1,10 @@
 //! The beacon of a network, from outside: what its chain proves of epochs, and how operations reach it.
 
+use std::path::Path;
+
 use anyhow::{Context, anyhow};
 use quorate_beacon::Operation;
+use quorate_files::genesis_file;
 use quorate_light::{TrustedBeacon, VerifiedRecord};
 use quorate_rpc::beacon::v1::{BeaconShard, GetBeaconRequest, GetBeaconResponse};
 use quorate_types::{
@@ -54,6 +57,15 @@ impl BeaconState {
             .with_context(|| format!("the beacon says nothing of shard {shard}"))
             .or_fail(Kind::Endpoint)
     }
+}
+
+/// The network of a genesis file, which must have a beacon.
+pub fn read_network(genesis: &Path) -> Result<Network, Failure> {
+    let read = genesis_file::read(genesis).or_fail(Kind::File)?;
+    read.network
+        .filter(|network| network.beacon.is_some())
+        .with_context(|| format!("{} is of a network without a beacon", genesis.display()))
+        .or_fail(Kind::File)
 }
 
 fn group_key(network: &Network) -> Result<ThresholdKey, Failure> {

@@ -1,5 +1,7 @@
 //! `quorate certificate`.
 
+mod report;
+
 use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
@@ -36,6 +38,19 @@ pub(crate) async fn run(
             group_key,
             genesis,
         } => verify(&file, group_key, genesis.as_deref(), json),
+        CertificateCommand::Report {
+            first,
+            second,
+            genesis,
+        } => {
+            report::run(
+                [open(&first)?.1, open(&second)?.1],
+                &genesis,
+                endpoint,
+                json,
+            )
+            .await
+        }
     }
 }
 
@@ -109,12 +124,8 @@ fn read(file: &Path) -> anyhow::Result<ShownCertificate> {
         .with_context(|| format!("{name} is not what `quorate certificate show --json` prints"))
 }
 
-fn verify(
-    file: &Path,
-    group_key: Option<ThresholdKey>,
-    genesis: Option<&Path>,
-    json: bool,
-) -> Result<(), Failure> {
+/// A file that agrees with itself. Its signature is not verified.
+fn open(file: &Path) -> Result<(ShownCertificate, Certificate), Failure> {
     let shown = read(file).or_fail(Kind::File)?;
     let certificate = shown
         .to_certificate()
@@ -124,6 +135,16 @@ fn verify(
         .agrees_with(&certificate)
         .with_context(|| format!("{}", file.display()))
         .or_fail(Kind::Unverified)?;
+    Ok((shown, certificate))
+}
+
+fn verify(
+    file: &Path,
+    group_key: Option<ThresholdKey>,
+    genesis: Option<&Path>,
+    json: bool,
+) -> Result<(), Failure> {
+    let (shown, certificate) = open(file)?;
     let header = &certificate.header;
     let trust = match (group_key, genesis) {
         (Some(key), _) => Trust::new(

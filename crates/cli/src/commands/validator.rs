@@ -4,20 +4,17 @@ mod stopped;
 
 use std::path::Path;
 
-use anyhow::Context;
 use quorate_beacon::Operation;
-use quorate_console::beacon::BeaconState;
+use quorate_console::beacon::{BeaconState, read_network};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::output;
 use quorate_console::register::{Changed, change, departure, registration};
 use quorate_crypto::pvss::EncryptionSecret;
-use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, Passphrase};
 use quorate_node::random;
 use quorate_rpc::beacon::v1::TurnPhase;
-use quorate_types::Network;
 use serde::Serialize;
 use stopped::StoppedShard;
 
@@ -61,7 +58,7 @@ struct ListedValidator {
 }
 
 async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure> {
-    let network = network(genesis)?;
+    let network = read_network(genesis)?;
     let client = Client::connect(endpoint).await?;
     let state = BeaconState::ask(&client, &network).await?;
     let told = &state.told;
@@ -154,7 +151,7 @@ pub(crate) const fn phase_name(phase: TurnPhase) -> &'static str {
 }
 
 async fn join(args: &ValidatorJoinArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
-    let network = network(&args.genesis)?;
+    let network = read_network(&args.genesis)?;
     let passphrase = args.passphrase.open_beside(&args.identity_keystore);
     let passphrase = passphrase.or_fail(Kind::File)?;
     let operators = args.operator_passphrase_file.as_deref();
@@ -195,7 +192,7 @@ async fn join(args: &ValidatorJoinArgs, endpoint: &str, json: bool) -> Result<()
 }
 
 async fn leave(args: &ValidatorLeaveArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
-    let network = network(&args.genesis)?;
+    let network = read_network(&args.genesis)?;
     let passphrase = args.passphrase.open().or_fail(Kind::File)?;
     let operator = keys::identity(&args.operator_keystore, &passphrase).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
@@ -203,14 +200,6 @@ async fn leave(args: &ValidatorLeaveArgs, endpoint: &str, json: bool) -> Result<
         Operation::Depart(departure(&network, &operator, turn, args.identity))
     });
     print(&changed.await?, json)
-}
-
-fn network(genesis: &Path) -> Result<Network, Failure> {
-    let read = genesis_file::read(genesis).or_fail(Kind::File)?;
-    read.network
-        .filter(|network| network.beacon.is_some())
-        .with_context(|| format!("{} is of a network without a beacon", genesis.display()))
-        .or_fail(Kind::File)
 }
 
 fn print(changed: &Changed, json: bool) -> Result<(), Failure> {

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::committee::{Committee, finished, until};
 use crate::db::move_history;
+use crate::fork::report_fork;
 use crate::pair::{ALL, Shard, lay_out, write_swap};
 use crate::reseat::epoch;
 
@@ -239,6 +240,11 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     };
     let story = || beacon.committee.log(2);
     until("the beacon's notice", story, waits_for_one).await;
+    beacon.committee.require_metrics(&[
+        r#"quorate_beacon_shard_awaited{shard="1"} 1"#,
+        r#"quorate_beacon_shard_epoch{shard="2"} 0"#,
+    ]);
 
+    report_fork(root, &beacon.committee, &one.committee).await;
     move_history(&mut one.committee).await;
 }

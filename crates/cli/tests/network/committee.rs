@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -81,6 +83,17 @@ impl Committee {
 
     pub(crate) fn listen(&self, index: usize) -> Listen {
         Config::read(&self.config(index)).unwrap().listen
+    }
+
+    /// Requires lines among the last validator's metrics.
+    pub(crate) fn require_metrics(&self, lines: &[&str]) {
+        let mut page = String::new();
+        let mut metrics = TcpStream::connect(self.listen(3).metrics).unwrap();
+        metrics.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
+        metrics.read_to_string(&mut page).unwrap();
+        for line in lines {
+            assert!(page.lines().any(|found| found == *line), "{page}");
+        }
     }
 
     /// Starts a validator that is not running.

@@ -16,6 +16,7 @@ mod doctor;
 mod epochs;
 mod ethereum;
 mod feeder;
+mod fork;
 mod handover;
 mod kill;
 mod layout;

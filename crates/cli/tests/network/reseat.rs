@@ -1,8 +1,6 @@
 //! A committee takes fresh shares by itself, once its operators have said so, whatever happens to its members meanwhile.
 
 use std::collections::BTreeSet;
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::time::Duration;
 
 use quorate_console::change::progress;
@@ -116,10 +114,7 @@ async fn stop_one_that_stands_by(committee: &mut Committee, story: &str) {
     let change = finished(&[&change[..], &["--new-passphrase-file", new]].concat());
     assert_eq!(change.status.code(), Some(17));
 
-    require_metrics(
-        committee,
-        &["quorate_standing_by 1", "quorate_seat_empty 1"],
-    );
+    committee.require_metrics(&["quorate_standing_by 1", "quorate_seat_empty 1"]);
     shut_down(committee).await;
 }
 
@@ -139,10 +134,7 @@ async fn stop_one_that_joins(committee: &mut Committee) {
         said.contains("the validator joins by state sync: "),
         "{said}"
     );
-    require_metrics(
-        committee,
-        &["quorate_ready 0", "quorate_sync_bytes_total 0"],
-    );
+    committee.require_metrics(&["quorate_ready 0", "quorate_sync_bytes_total 0"]);
     shut_down(committee).await;
 }
 
@@ -212,17 +204,6 @@ async fn mistake_the_identity(committee: &mut Committee, config: &Config) {
         assert!(faults.contains(&"data".into()), "{said}");
     }
     std::fs::write(committee.config(3), config.to_toml()).unwrap();
-}
-
-/// Requires lines among the last validator's metrics.
-fn require_metrics(committee: &Committee, lines: &[&str]) {
-    let mut page = String::new();
-    let mut metrics = TcpStream::connect(committee.listen(3).metrics).unwrap();
-    metrics.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
-    metrics.read_to_string(&mut page).unwrap();
-    for line in lines {
-        assert!(page.lines().any(|found| found == *line), "{page}");
-    }
 }
 
 /// Its operator asks the last validator to end.
