@@ -46,7 +46,7 @@ impl Beacon {
         };
         let void = self.shards_where(|shard, state| {
             // By hand a shard goes over in one step, so it must be told a draw that is near to who sits.
-            let by_hand = !state.hears && self.seats(shard).is_none();
+            let by_hand = !state.hears && !state.forked && self.seats(shard).is_none();
             // Only rotation brings a lost shard of a partition living members, and it hands the dead ones to the others.
             let restaffs = is_partition && state.is_lost() && !state.forked;
             self.rules < STANDS_FROM || by_hand || restaffs

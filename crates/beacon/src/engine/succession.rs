@@ -141,6 +141,10 @@ impl Beacon {
         let until = Height(height.saturating_add(rules.turn_length / 2));
         let quorum_per_mille = rules.quorum_per_mille;
         for shard in (1..=self.state.parameters.shards).map(ShardId) {
+            // No committee will ever follow there, so none is to make a key.
+            if self.is_forked(shard) {
+                continue;
+            }
             let is_vacant = self.shard(shard).is_ok_and(Shard::is_lost);
             if let Some(known) = self.state.seats.get_mut(&shard) {
                 if !is_vacant {

@@ -6,6 +6,7 @@ use quorate_types::{IdentityKey, Placement, RulesNumber, ShardId};
 
 use super::super::build::*;
 use super::super::fake::Fake;
+use super::fork::fraud;
 use super::succession::{identities, next, shown, succession};
 use super::validators::leaves;
 use super::walk::Walk;
@@ -170,4 +171,18 @@ fn a_shard_that_an_exit_leaves_too_small_is_filled_without_placing_all_anew() {
         let drawn = walk.drawn(shard);
         assert!(drawn.iter().filter(|it| before.contains(it)).count() >= 3);
     }
+}
+
+#[test]
+fn a_shard_that_forks_in_its_first_term_voids_no_draw_of_a_partition() {
+    let mut walk = network(Placement::Partition);
+    walk.take(fraud(&walk.sitting(3)));
+    walk.draw();
+    let (drawn, late) = (walk.drawn(1), newcomers(&walk));
+    for shard in [1, 2].map(ShardId) {
+        let next = next(&walk, shard, &late);
+        walk.take(succession(&shown(&walk, &next, walk.height())));
+    }
+    walk.draw();
+    assert_eq!(walk.drawn(1), drawn);
 }

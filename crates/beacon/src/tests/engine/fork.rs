@@ -22,7 +22,7 @@ const STOPPED: Effect = Effect::Stopped {
     epoch: Epoch(0),
 };
 
-fn fraud(of: &Committee) -> Operation {
+pub(super) fn fraud(of: &Committee) -> Operation {
     let [first, second] = [1, 2].map(|salt| Box::new(certificate(of, 9, NONE, salt)));
     Operation::Fraud { first, second }
 }
@@ -45,6 +45,8 @@ fn a_shard_that_contradicts_itself_is_stopped_at_once() {
     walk.take(anchor(naming(&sitting, 4, record)));
     let stands = walk.beacon.stopped(SHARD).unwrap();
     assert_eq!((stands.shown, stands.is_back), (Some(Height(4)), false));
+    walk.draw();
+    assert_eq!(walk.beacon.seats(SHARD), None);
 }
 
 #[test]
