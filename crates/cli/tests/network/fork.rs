@@ -60,7 +60,7 @@ pub(crate) async fn report_fork(root: &Path, beacon: &Committee, other: &Committ
     let [first, second] = twins(&root.join("shard-2"), &url).await;
     for (url, second, code, says) in [
         (&url, &first, 10, "do not contradict each other"),
-        (&other.public(0), &second, 4, "of the right chain"),
+        (&other.public(0), &second, 4, "a validator of the beacon"),
     ] {
         let refused = ask(url, &["certificate", "report", &first, second]);
         let story = String::from_utf8_lossy(&refused.stderr);

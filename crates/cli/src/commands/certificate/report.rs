@@ -33,12 +33,14 @@ pub(super) async fn run(
     let [first, second] = certificates.map(Box::new);
     let (shard, epoch) = (first.header.shard, first.header.epoch);
     if shard == ShardId::BEACON || first.header.chain != second.header.chain {
-        let error = anyhow!("give two certificates of one shard; nobody can stop a beacon");
+        let error = anyhow!("give two certificates of the same shard, which is not the beacon");
         return Err(Failure::new(Kind::Usage, error));
     }
     let client = Client::connect(endpoint).await?;
     // A shard's validator would only say that it cannot read the report.
-    BeaconState::ask(&client, &network).await?;
+    let advice = "--endpoint must be a validator of the beacon, in the network of --genesis";
+    let asked = BeaconState::ask(&client, &network).await;
+    asked.map_err(|failure| failure.advise(advice.to_owned()))?;
     let height = submit(&client, &network, &Operation::Fraud { first, second }).await?;
     let state = BeaconState::ask(&client, &network).await;
     let taken = format!("The beacon has taken the report at height {height} all the same");
@@ -53,7 +55,7 @@ pub(super) async fn run(
     let follows = match (reported.stopped, known.forked) {
         (true, _) => "is stopped for good",
         (false, true) => "is stopped once the beacon has gone over to rules 2",
-        (false, false) => "goes on, for another committee sits there by now",
+        (false, false) => "goes on, for that term is over, and no alert fires: tell the operators",
     };
     output::print(json, &reported, |_| {
         output::list([
