@@ -13,7 +13,8 @@ use quorate_rpc::ErrorReason;
 use quorate_rpc::submit::v1::SubmitResult;
 use quorate_rpc::submit::v1::submit_result::Result as Verdict;
 use quorate_types::{
-    AccountId, AssetId, Body, ChainId, Encode, Genesis, Hash32, Round, ShardId, Transaction,
+    AccountId, AssetId, Body, ChainId, Encode, Genesis, Hash32, RejectCode, Round, ShardId,
+    Transaction,
 };
 
 /// Most transfers of one lane in one call.
@@ -128,7 +129,9 @@ impl Payer {
                     self.signed.pop_front();
                 }
                 Some(Verdict::Failure(failure)) => {
-                    return failure.reason() != ErrorReason::TransactionRejected;
+                    let waits =
+                        failure.reject_code == Some(RejectCode::ChannelFull.number().into());
+                    return waits || failure.reason() != ErrorReason::TransactionRejected;
                 }
                 None => return false,
             }
@@ -290,6 +293,18 @@ mod tests {
             [(1, 0)],
             "the call may not have arrived"
         );
+    }
+
+    #[test]
+    fn a_lane_waits_for_another_shard() {
+        let mut source = Transfers::new(vec![payer(0)]);
+        let (first, ticket) = source.take(1);
+        let mut answer = refused(ErrorReason::TransactionRejected);
+        if let Some(Verdict::Failure(failure)) = &mut answer.result {
+            failure.reject_code = Some(6102);
+        }
+        source.answered(ticket, Some(&[answer]));
+        assert_eq!(source.take(1).0, first);
     }
 
     #[test]

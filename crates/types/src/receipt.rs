@@ -265,8 +265,8 @@ reject_codes! {
     CrossReplay = 6005, "prepared or consumed already";
     /// There is no such other shard, or the shard has none.
     NoShard = 6101, "no such other shard";
-    /// The other shard has too much to acknowledge: it will go later.
-    ChannelFull = 6102, "the other shard has too much to acknowledge, try again later";
+    /// The other shard is stopped, or has too much to acknowledge: it may go later.
+    ChannelFull = 6102, "the other shard is stopped or has too much to acknowledge, try again later";
     /// Nothing would be moved.
     NothingMoved = 6103, "nothing would be moved";
     /// The messages are not proved by a certificate of the shard that they name.

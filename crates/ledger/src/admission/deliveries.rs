@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use quorate_types::{RejectCode, ShardId, TransactionId};
 
 use super::{AdmissionError, AdmissionLimits};
+use crate::duties::epochs;
 use crate::peers::Content;
 use crate::signatures::GROUP_SIGNED_MAX;
 use crate::state::Snapshot;
@@ -88,13 +89,13 @@ impl Deliveries {
     }
 }
 
-/// Refuses to send to a shard that has too much to acknowledge.
+/// Refuses to send to a shard that has too much to acknowledge, or is stopped: that may be for good, and nothing would come back.
 pub(crate) fn require_room(state: &Snapshot, destination: ShardId) -> Result<(), RejectCode> {
     let peers = state.rules().peers();
     let window = peers.map(|peers| peers.options(state.rules_number()).window);
     let load = state.sealed().map(|it| it.load(destination));
     match load.zip(window) {
-        Some((load, window)) if load < window => Ok(()),
+        Some((load, window)) if load < window && !epochs::is_stopped(state, destination) => Ok(()),
         Some(_) => Err(RejectCode::ChannelFull),
         None => Err(RejectCode::NoShard),
     }

@@ -179,7 +179,13 @@ pub fn last_used(pieces: &dyn Pieces, shard: ShardId) -> Option<LastUsed> {
     LastUsed::from_bytes(&pieces.piece(LastUsed::piece(shard))?).ok()
 }
 
-/// How often the chain has heard of one.
+/// Whether another shard has stopped, and the chain has heard of no later key of it.
+pub(crate) fn is_stopped(pieces: &dyn Pieces, shard: ShardId) -> bool {
+    let last = last_used(pieces, shard);
+    last.is_some_and(|last| peer(pieces, shard).is_none_or(|key| key.epoch <= last.epoch))
+}
+
+/// How often the chain has heard of a stop, or of a fresh key.
 pub(crate) fn changes_of_peers(pieces: &dyn Pieces) -> u64 {
     let changes = pieces.piece(piece::PEERS);
     let changes = changes.and_then(|bytes| u64::from_bytes(&bytes).ok());

@@ -252,7 +252,6 @@ impl MarketAdmission {
             return Err(RejectCode::Expired.into());
         }
         self.reservations.check_room(&self.limits, [&account])?;
-        require_room(&self.snapshot, destination)?;
         if !self.snapshot.rules().has_asset(asset) {
             return Err(RejectCode::NoAsset.into());
         }
@@ -266,6 +265,8 @@ impl MarketAdmission {
             self.require_before(market, &transaction.dependencies)?;
             self.judge_signer(market, &signer, vec![(asset, amount)])
         })?;
+        // After its number: one that was executed and comes again must not be told to try later.
+        require_room(&self.snapshot, destination)?;
         self.reservations.add(id, vec![reserved]);
         Ok(())
     }

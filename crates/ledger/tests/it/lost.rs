@@ -7,16 +7,16 @@ use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_ledger::duties::record::Ceremony;
 use quorate_ledger::duties::vacant::{OfShard, founded};
 use quorate_ledger::duties::{Case, ceremony, epochs, owed_to_lost};
-use quorate_ledger::{Ledger, PreparedBlock, bundle_for};
+use quorate_ledger::{Admission, AdmissionLimits, Ledger, PreparedBlock, bundle_for};
 use quorate_types::{
-    Certificate, Deal, Decode, DomainTag, Duty, Encode, Enrol, Epoch, EpochRecordHash, Header,
-    Height, IdentityKey, IdentitySignature, LastUsed, Ready, RejectCode, RulesNumber, ShardId,
-    SignedTransaction, SparseLeaf, StateKey, StateProof, Stop, StopProof, TermStart, Transaction,
-    ValidatorIndex, leaf_hash,
+    Body, Certificate, Deal, Decode, DomainTag, Duty, Encode, Enrol, Epoch, EpochProof,
+    EpochRecordHash, Hash32, Header, Height, IdentityKey, IdentitySignature, LastUsed, Ready,
+    RejectCode, Round, RulesNumber, ShardId, SignedTransaction, SparseLeaf, StateKey, StateProof,
+    Stop, StopProof, TermStart, ThresholdKey, Transaction, ValidatorIndex, leaf_hash,
 };
 
 use crate::beacon::{World, world};
-use crate::support::{block, codes, commit};
+use crate::support::{GOLD, Person, block, codes, commit, creation, transaction};
 
 const LOST: ShardId = ShardId(1);
 const OTHER: ShardId = ShardId(2);
@@ -301,4 +301,62 @@ fn nothing_more_is_taken_of_a_shard_that_has_stopped() {
     let next = commit(other.head().height.0 + 1, vec![late]);
     let done = other.execute_prepared(&next, vec![prepared]).unwrap();
     assert_eq!(codes(&done), [refused]);
+}
+
+#[test]
+fn no_payment_to_it_is_admitted_until_it_has_another_key() {
+    let (world, payer) = (world(), Person::new(1));
+    let genesis = &world.shards[1];
+    let body = Body::Send {
+        from: payer.id,
+        destination: LOST,
+        to: payer.id,
+        asset: GOLD,
+        amount: 1,
+        reference: Hash32::ZERO,
+        post: false,
+    };
+    let payment = payer.sign(transaction(genesis, body, 1));
+    let stop = |epoch| {
+        let stop = Stop { shard: LOST, epoch };
+        let entry = (Stop::key(LOST), &stop.to_bytes()[..]);
+        let (certificate, proof) = certified(&world, ShardId::BEACON, 5, entry);
+        Duty::Stop(Box::new(StopProof {
+            certificate,
+            stop,
+            proof,
+        }))
+        .to_bytes()
+    };
+    let mut record = world
+        .ledger
+        .beacon()
+        .unwrap()
+        .with(|it| it.record().clone());
+    let key = &mut record.shards[0];
+    (record.epoch, key.epoch, key.group_key) = (Epoch(1), Epoch(1), ThresholdKey([7; 96]));
+    let naming = world.certify(Header {
+        height: Height(6),
+        epoch_record: record.hash(),
+        ..world.ledger.head().clone()
+    });
+    let fresh = Duty::Record(Box::new(EpochProof::new(&record, &naming, LOST).unwrap()));
+
+    // The payer has nothing, which is looked at last.
+    let (open, closed) = (RejectCode::InsufficientFree, RejectCode::ChannelFull);
+    let steps = [
+        (payer.sign(creation(genesis, &payer)).to_bytes(), open),
+        (stop(Epoch(0)), closed),
+        (fresh.to_bytes(), open),
+        (stop(Epoch(1)), closed),
+    ];
+    let mut other = Ledger::genesis(genesis).unwrap();
+    for (height, (payload, code)) in (1..).zip(steps) {
+        let next = commit(height, vec![block(genesis, 0, height, &[payload])]);
+        assert_eq!(codes(&other.execute(&next).unwrap()), [None]);
+        let limits = AdmissionLimits::default();
+        let mut admission = Admission::new(ValidatorIndex(0), other.snapshot(), limits);
+        let verdict = admission.admit(payment.clone(), Round(1));
+        assert_eq!(verdict.err(), Some(code.into()), "at height {height}");
+    }
 }

@@ -19,7 +19,7 @@ use quorate_types::{
 
 use super::atomic::{sign, submit};
 use super::{ONE, Shard, TWO};
-use crate::support::{Person, creation, genesis, transaction, transfer};
+use crate::support::{Person, codes, creation, genesis, run, transaction, transfer};
 
 mod delivery;
 mod margin;
@@ -307,6 +307,38 @@ fn a_market_holds_what_others_decide_on() {
     assert_eq!(world.shards[2].run_payload(&[opened]), [None]);
     assert_eq!(world.free(MARKET, 3), 5);
     assert_eq!(world.shards[2].supply().assets[&QUOTE].suspended, 0);
+}
+
+#[test]
+fn a_payment_that_was_made_is_not_told_to_wait_for_room() {
+    let mut world = World::new();
+    let send = |payer, number| {
+        let mut lasting = world.send((MARKET, payer), (ONE, 0), 1, number).transaction;
+        lasting.valid_until_round = Round(u64::MAX);
+        world.people[payer].sign(lasting)
+    };
+    let made: Vec<_> = (0..512).flat_map(|it| [send(0, it), send(1, it)]).collect();
+    let (again, next) = (send(0, 0), send(0, 512));
+    // Payments of one commit would share messages.
+    let Shard {
+        ledger, genesis, ..
+    } = world.shard(MARKET);
+    for payment in made {
+        assert_eq!(codes(&run(ledger, genesis, &[payment])), [None]);
+    }
+    let of = (ledger.snapshot(), ledger.market().unwrap());
+    let mut admission = MarketAdmission::new(ValidatorIndex(0), of, AdmissionLimits::default());
+    for (signed, code) in [
+        (again, RejectCode::BadSequence),
+        (next, RejectCode::ChannelFull),
+    ] {
+        let (bytes, snapshot) = (signed.to_bytes(), ledger.snapshot());
+        let (_, found) = AuthenticatedOperation::batch([&*bytes], &snapshot).remove(0);
+        assert_eq!(
+            admission.reserve(&found.unwrap(), Round(1)),
+            Err(code.into())
+        );
+    }
 }
 
 #[test]
