@@ -244,6 +244,10 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
         r#"quorate_beacon_shard_awaited{shard="1"} 1"#,
         r#"quorate_beacon_shard_epoch{shard="2"} 0"#,
     ]);
+    let page = beacon.committee.metrics();
+    let name = r#"quorate_beacon_shard_epoch{shard="1"} "#;
+    let term = page.lines().find_map(|line| line.strip_prefix(name));
+    assert!(term.is_some_and(|term| term != "0"), "{term:?}");
 
     report_fork(root, &beacon.committee, &one.committee).await;
     move_history(&mut one.committee).await;

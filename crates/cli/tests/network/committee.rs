@@ -85,12 +85,18 @@ impl Committee {
         Config::read(&self.config(index)).unwrap().listen
     }
 
-    /// Requires lines among the last validator's metrics.
-    pub(crate) fn require_metrics(&self, lines: &[&str]) {
+    /// The last validator's metrics.
+    pub(crate) fn metrics(&self) -> String {
         let mut page = String::new();
         let mut metrics = TcpStream::connect(self.listen(3).metrics).unwrap();
         metrics.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
         metrics.read_to_string(&mut page).unwrap();
+        page
+    }
+
+    /// Requires lines among them.
+    pub(crate) fn require_metrics(&self, lines: &[&str]) {
+        let page = self.metrics();
         for line in lines {
             assert!(page.lines().any(|found| found == *line), "{page}");
         }
