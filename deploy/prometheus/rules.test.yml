@@ -260,7 +260,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, shard: "2" }
             exp_annotations:
-              summary: "the beacon has stopped shard 2: payments from and to it wait"
+              summary: "the beacon has stopped shard 2: payments from it wait, and those to it are refused"
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardstopped
 
   - name: one oracle falls silent, one halts for a moment, and one has never begun

@@ -133,7 +133,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "the beacon has stopped shard {{ $labels.shard }}: payments from and to it wait"
+          summary: "the beacon has stopped shard {{ $labels.shard }}: payments from it wait, and those to it are refused"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardstopped
 
       - alert: QuorateNewcomerAwaited
