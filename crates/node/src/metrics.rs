@@ -33,6 +33,7 @@ const PEER_REFUSALS: &[&str] = &[
     "round_order",
     "share",
     "sync_point",
+    "term",
     "too_many_envelopes",
     "twins",
     "unasked_block",

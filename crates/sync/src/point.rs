@@ -39,8 +39,8 @@ pub struct Trust<K = GroupKey> {
     committee: Committee,
     rule: RuleParameters,
     key: K,
-    /// That of the committee before, if it is another one: the term begins after a certificate of it.
-    before: Option<K>,
+    /// The certificate that the term begins after. Nothing else of the committee before counts: its shares may be anybody's by now.
+    before: Option<Certificate>,
 }
 
 /// A group key, or what stands in for one in a simulation.
@@ -104,9 +104,9 @@ impl Trust {
         Ok(Self::with_key(committee, rule, key))
     }
 
-    /// The same, after a committee with this key.
+    /// The same, for a term that begins after this certificate, which was verified.
     #[must_use]
-    pub fn after(mut self, before: GroupKey) -> Self {
+    pub fn after(mut self, before: Certificate) -> Self {
         self.before = Some(before);
         self
     }
@@ -146,12 +146,11 @@ impl<K: VerifiesGroup> Trust<K> {
             return Err(PointError::Foreign);
         }
         let message = header.hash().signing_bytes();
-        let before = self.before.as_ref();
-        let before = before.filter(|_| header.epoch < self.committee.epoch());
-        if !before
-            .unwrap_or(&self.key)
-            .verifies(&message, &certificate.signature)
-        {
+        let is_certified = match &self.before {
+            Some(before) if header.epoch < self.committee.epoch() => certificate == before,
+            _ => self.key.verifies(&message, &certificate.signature),
+        };
+        if !is_certified {
             return Err(PointError::Certificate {
                 height: header.height,
             });
@@ -165,7 +164,6 @@ impl<K: VerifiesGroup> Trust<K> {
     /// # Errors
     /// [`PointError`].
     pub fn point(&self, point: &Point) -> Result<Place, PointError> {
-        self.certificate(&point.certificate)?;
         let header = point.certificate.header.clone();
         let start = self.committee.start();
         if header.height < start.height {
@@ -174,6 +172,7 @@ impl<K: VerifiesGroup> Trust<K> {
                 start: start.height,
             });
         }
+        self.certificate(&point.certificate)?;
         if header.height > start.height && header.successor().is_some() {
             return Err(PointError::LastOfTerm {
                 height: header.height,

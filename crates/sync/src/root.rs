@@ -5,7 +5,8 @@ use quorate_ledger::Snapshot;
 use quorate_ledger::duties::Pieces;
 use quorate_ledger::duties::epochs::{Beacon, vouched};
 use quorate_types::{
-    Certificate, ChainId, Epoch, EpochProof, Genesis, ShardId, ShardKey, SortedMap, ThresholdKey,
+    Certificate, ChainId, Consent, Epoch, EpochProof, Genesis, ShardId, ShardKey, SortedMap,
+    ThresholdKey,
 };
 
 /// What a genesis vouches for: the key of the chain's first committee, which later ones may have, and the beacon, which vouches for fresh
@@ -15,6 +16,8 @@ pub struct Root {
     chain: ChainId,
     shard: ShardId,
     first: ThresholdKey,
+    /// The one epoch that has the first key, where the rules let no committee hand it on (SH8).
+    first_alone: Option<Epoch>,
     beacon: Option<Beacon>,
     is_stated: bool,
 }
@@ -23,10 +26,12 @@ impl Root {
     /// That of a genesis.
     #[must_use]
     pub fn of(genesis: &Genesis) -> Self {
+        let has_fresh_keys = genesis.is_drawn() && genesis.rules >= Consent::ASKED_FROM;
         Self {
             chain: genesis.chain_id(),
             shard: genesis.shard,
             first: genesis.group_key,
+            first_alone: has_fresh_keys.then_some(genesis.epoch),
             beacon: Beacon::of(genesis),
             is_stated: false,
         }
@@ -39,6 +44,7 @@ impl Root {
             chain,
             shard,
             first,
+            first_alone: None,
             beacon: None,
             is_stated: false,
         }
@@ -70,11 +76,12 @@ impl Root {
         self.shard
     }
 
-    /// The key of a committee: a fresh one if there is a proof, and the proof holds.
+    /// The key of a committee: a fresh one if a proof holds, and without a proof the first, if that committee can have it.
     #[must_use]
     pub fn key(&self, epoch: Epoch, proof: Option<&EpochProof>) -> Option<ThresholdKey> {
         let Some(proof) = proof else {
-            return Some(self.first);
+            let can_have_it = self.first_alone.is_none_or(|only| only == epoch);
+            return can_have_it.then_some(self.first);
         };
         let ShardKey {
             shard,
@@ -83,7 +90,8 @@ impl Root {
             ..
         } = proof.key.key;
         let is_vouched = match &self.beacon {
-            Some(beacon) => beacon.require_certified(proof).is_ok(),
+            // Records name the first key too, and it must not pass for a fresh one.
+            Some(beacon) => group_key != self.first && beacon.require_certified(proof).is_ok(),
             None => self.is_stated,
         };
         ((shard, found) == (self.shard, epoch) && is_vouched).then_some(group_key)

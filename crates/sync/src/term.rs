@@ -1,5 +1,7 @@
 //! Which committee sits now, for whoever knows only the chain's genesis.
 
+use std::cmp::Ordering;
+
 use quorate_crypto::GroupKey;
 use quorate_ledger::Snapshot;
 use quorate_ledger::duties::epochs::vouched;
@@ -40,6 +42,9 @@ pub enum TermError {
     /// No beacon has said that the committee has this key, or these members.
     #[error("the beacon's records do not name this committee")]
     NotVouched,
+    /// It rests on a key that a later one has replaced.
+    #[error("the committee has, or is named under, a key whose term is over")]
+    OldKey,
     /// The certificate's signature is not the chain's.
     #[error("the certificate of height {height}, which names the committee, does not verify")]
     Signature {
@@ -98,10 +103,31 @@ impl Term {
             }
         }
         // The hash covers the epoch too, and where the term begins.
-        if header.next_committee != committee.hash() {
+        let follows = header.epoch.0.checked_add(1) == Some(committee.epoch().0);
+        if header.next_committee != committee.hash() || !follows {
             return Err(TermError::NotNamed { height });
         }
         self.require_signed(root)
+    }
+
+    /// As [`Term::verify`], for who knows a term already: a later one cannot go back to a key that had ended by then (SH8).
+    ///
+    /// # Errors
+    /// [`TermError`].
+    pub fn verify_knowing(&self, root: &Root, known: &Self) -> Result<(), TermError> {
+        self.verify(root)?;
+        if known.vouched.is_none() || self.committee.epoch() <= known.committee.epoch() {
+            return Ok(());
+        }
+        let signed_in = self.certificate.header.epoch;
+        let may_sign = match signed_in.cmp(&known.certificate.header.epoch) {
+            Ordering::Less => false,
+            // The committee that is known was lost before it began.
+            Ordering::Equal => self.vouched_before.is_some() == known.vouched_before.is_some(),
+            Ordering::Greater => self.vouched_before.is_some(),
+        };
+        let is_fresh = may_sign && self.vouched.is_some();
+        is_fresh.then_some(()).ok_or(TermError::OldKey)
     }
 
     /// Whether the committee before was lost, and the beacon alone names this one: its record says where the term begins.
@@ -142,8 +168,7 @@ impl Term {
     }
 
     /// The key that the certificate verifies under.
-    #[must_use]
-    pub fn key_before(&self, root: &Root) -> Option<GroupKey> {
+    fn key_before(&self, root: &Root) -> Option<GroupKey> {
         let epoch = self.certificate.header.epoch;
         let key = root.key(epoch, self.vouched_before.as_ref())?;
         GroupKey::parse(&key).ok()

@@ -38,6 +38,8 @@ pub(crate) struct Newcomer<'a> {
     /// Of validators of the chain. One is asked until it fails.
     channels: Vec<(String, Channel)>,
     genesis: &'a Genesis,
+    /// The newest term that is known here, unless it is the first.
+    known: Option<&'a Term>,
     data_dir: &'a Path,
     identity: &'a IdentitySecret,
     address: String,
@@ -58,6 +60,7 @@ impl<'a> Newcomer<'a> {
     pub(crate) fn new(
         config: &'a Config,
         genesis: &'a Genesis,
+        known: Option<&'a Term>,
         secrets: &'a Secrets,
         is_lost: bool,
     ) -> Result<Option<Self>, NodeError> {
@@ -81,11 +84,12 @@ impl<'a> Newcomer<'a> {
         Ok(Some(Self {
             channels: endpoints.into_iter().zip(channels).collect(),
             genesis,
+            known,
             data_dir: &config.data_dir,
             identity: &secrets.identity,
             address,
             // Whoever has enrolled from here has been through this.
-            is_lost: is_lost || kept.can_open(Epoch(u64::MAX)),
+            is_lost: is_lost || known.is_some() || kept.can_open(Epoch(u64::MAX)),
             kept,
             failed: 0,
             is_confirmed: false,
@@ -146,7 +150,7 @@ impl<'a> Newcomer<'a> {
         let answer = answer.into_inner();
         let term = match &answer.term[..] {
             [] => None,
-            bytes => Some(term::verified(bytes, self.genesis)?),
+            bytes => Some(term::verified(bytes, self.genesis, self.known)?),
         };
         let progress = Progress::from_bytes(&answer.change);
         if term.as_ref().is_some_and(seats) {

@@ -253,8 +253,11 @@ impl Peer {
     /// node starts again with it.
     async fn look_for_term(&mut self) {
         let shared = &self.shared;
-        let Some(term) = super::term::ask(&mut self.sync, &shared.genesis).await else {
-            return;
+        let asked = super::term::ask(&mut self.sync, &shared.genesis, shared.term.as_ref());
+        let term = match asked.await {
+            Ok(Some(term)) => term,
+            Ok(None) => return,
+            Err(super::term::Refused) => return self.refuse("term"),
         };
         let epoch = term.committee.epoch();
         if shared.successor().as_ref() == Some(&term.committee) {

@@ -12,7 +12,7 @@ use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_ledger::{Admission, AdmissionLimits};
 use quorate_store::disk::{AnyDisk, MemoryDisk, OsDisk};
-use quorate_sync::{Root, Trust};
+use quorate_sync::Trust;
 use quorate_types::{Committee, RulesNumber};
 use quorate_validator::{BlsCryptography, Cryptography, KeyError, Pool};
 use tokio::sync::{mpsc, oneshot};
@@ -142,9 +142,8 @@ impl Node {
         let mut opened = store::open(data_dir, disks, owner, segment_bytes, &room)?;
         let channels_to = listen::peer_channels(&config, &committee, me, &tls)?;
         let mut trust = Trust::new(committee.clone(), genesis.rule).map_err(NodeError::GroupKey)?;
-        let root = Root::of(&genesis);
-        if let Some(before) = seat.term.as_ref().and_then(|term| term.key_before(&root)) {
-            trust = trust.after(before);
+        if let Some(term) = &seat.term {
+            trust = trust.after(term.certificate.clone());
         }
         let entry = Entry {
             config: &config,

@@ -30,7 +30,7 @@ use super::store::{Owner, TABLES_FILE, create_directory, look_into_tables};
 use super::sync::carry_over;
 
 pub(crate) use ending::{last_batch, reach};
-pub(crate) use leaving::{ask, see_off, stand_by};
+pub(crate) use leaving::{Refused, ask, see_off, stand_by};
 
 /// File in the data directory with the [`Term`] of the present committee; not there while the first one sits.
 const FILE: &str = "term";
@@ -65,7 +65,8 @@ pub(crate) fn present(
             own: genesis.chain_id(),
         });
     }
-    let term = verified(&bytes, genesis).map_err(|reason| NodeError::Term { path, reason })?;
+    let term =
+        verified(&bytes, genesis, None).map_err(|reason| NodeError::Term { path, reason })?;
     Ok((term.committee.clone(), Some(term)))
 }
 
@@ -87,10 +88,18 @@ pub(crate) fn recover(
     Ok(term)
 }
 
-/// A term, if it is proved to whoever has the genesis.
-pub(crate) fn verified(bytes: &[u8], genesis: &Genesis) -> Result<Term, String> {
+/// A term, if it is proved to whoever has the genesis, and the `known` one unless that is the first.
+pub(crate) fn verified(
+    bytes: &[u8],
+    genesis: &Genesis,
+    known: Option<&Term>,
+) -> Result<Term, String> {
     let term = Term::from_bytes(bytes).map_err(|error| error.to_string())?;
-    let verified = term.verify(&Root::of(genesis));
+    let root = Root::of(genesis);
+    let verified = match known {
+        Some(known) => term.verify_knowing(&root, known),
+        None => term.verify(&root),
+    };
     verified.map_err(|error| error.to_string())?;
     Ok(term)
 }

@@ -4,6 +4,7 @@
 mod downloads;
 mod largest;
 mod offers;
+mod old_keys;
 mod points;
 mod support;
 mod terms;

@@ -145,3 +145,30 @@ fn nobody_joins_a_term_where_it_ends() {
     let height = START.height;
     assert_eq!(trust.point(&last), Err(PointError::LastOfTerm { height }));
 }
+
+/// One peer's offer is enough there, and the shares that sign it are old.
+#[test]
+fn a_term_begins_with_the_state_that_its_certificate_names() {
+    let chain = Chain::new(30);
+    let Term {
+        committee,
+        certificate,
+        ..
+    } = term(&chain);
+    let trust = Trust::new(committee, chain.rule).unwrap();
+    let trust = trust.after(certificate.clone());
+    let mut other = certificate.header.clone();
+    other.state_root.0[0] ^= 1;
+    let offered = |certificate| {
+        trust.point(&Point {
+            certificate,
+            ..chain.point(30)
+        })
+    };
+    assert!(offered(certificate).is_ok());
+    let height = START.height;
+    assert_eq!(
+        offered(chain.certify(other)),
+        Err(PointError::Certificate { height })
+    );
+}

@@ -140,6 +140,7 @@ impl Entry<'_> {
             start: committee.start().height,
             above: restored.certified,
             lost,
+            term: seat.term.as_ref(),
             begins,
             wrote_as: term::writer_of_log(&opened.tables, genesis, own)?,
             waiting_bytes: pool_limits(config).bytes_max,

@@ -81,6 +81,8 @@ pub(crate) struct Join<'a> {
     pub(crate) above: Height,
     /// Whether it may have made blocks that the log lacks. Once it has joined, only the log can tell a later start.
     pub(crate) lost: bool,
+    /// The committee's term, unless it is the first.
+    pub(crate) term: Option<&'a Term>,
     /// The term that begins here with the join: nothing that the log holds is of it.
     pub(crate) begins: Option<&'a Term>,
     /// Who made the own blocks that the log holds.
@@ -183,8 +185,10 @@ impl Join<'_> {
     /// The committee may be no more: then there is nothing to join here, and the node starts again with the one that sits.
     async fn look_for_term(&self) -> Result<(), NodeError> {
         for (_, client) in &self.peers {
-            let term = ask(&mut client.clone(), self.genesis).await;
-            if let Some(term) = term.filter(|term| term.committee.epoch() > self.epoch) {
+            let term = ask(&mut client.clone(), self.genesis, self.term).await;
+            if let Ok(Some(term)) = term
+                && term.committee.epoch() > self.epoch
+            {
                 write(self.data_dir, self.genesis, &term)?;
                 let epoch = term.committee.epoch();
                 return Err(NodeError::TermOver { epoch });

@@ -60,7 +60,7 @@ pub(crate) async fn stand_by(
         "standing by for a committee that has this validator"
     );
     let kept = kept(config, secrets);
-    let mut newcomer = Newcomer::new(config, genesis, secrets, how.lost_disk || term.is_some())?;
+    let mut newcomer = Newcomer::new(config, genesis, term, secrets, how.lost_disk)?;
     let own = secrets.identity.public();
     let shown = StandingBy::begin(config, genesis.chain_id(), own).await;
     warn_of_taken(&config.listen, word.server.is_some());
@@ -86,7 +86,7 @@ pub(crate) async fn stand_by(
     let until = Instant::now() + AGAIN_AFTER;
     let waiting = async {
         loop {
-            if let Some(term) = look(&mut peers, genesis, &sits).await {
+            if let Some(term) = look(&mut peers, genesis, term, &sits).await {
                 break term;
             }
             if let Some(newcomer) = &mut newcomer
@@ -118,12 +118,15 @@ pub(crate) async fn stand_by(
 async fn look(
     peers: &mut [(IdentityKey, Client)],
     genesis: &Genesis,
+    known: Option<&Term>,
     sits: &(impl Fn(&Term) -> bool + Sync),
 ) -> Option<Term> {
-    let asked = peers.iter_mut().map(|(_, peer)| ask(peer, genesis));
+    let asked = peers.iter_mut().map(|(_, peer)| ask(peer, genesis, known));
     let mut asked: FuturesUnordered<_> = asked.collect();
     while let Some(answer) = asked.next().await {
-        if let Some(term) = answer.filter(sits) {
+        if let Ok(Some(term)) = answer
+            && sits(&term)
+        {
             return Some(term);
         }
     }
@@ -148,8 +151,9 @@ pub(crate) async fn see_off(
     let mut knowing = SortedSet::new();
     while knowing.len() < usize::from(enough) {
         for (identity, peer) in &mut peers {
-            let known = ask(peer, genesis).await;
-            if known.is_some_and(|known| known.committee.epoch() >= epoch) {
+            if let Ok(Some(theirs)) = ask(peer, genesis, Some(term)).await
+                && theirs.committee.epoch() >= epoch
+            {
                 knowing.insert(*identity);
             }
         }
@@ -159,19 +163,25 @@ pub(crate) async fn see_off(
     Ok(())
 }
 
-/// Which committee a peer says sits, if it proves it. None while the first one does.
-pub(crate) async fn ask(peer: &mut Client, genesis: &Genesis) -> Option<Term> {
+/// A peer has not proved the term that it tells of. The log says why.
+pub(crate) struct Refused;
+
+/// Which committee a peer says sits. None while the first one does, or if it does not answer.
+pub(crate) async fn ask(
+    peer: &mut Client,
+    genesis: &Genesis,
+    known: Option<&Term>,
+) -> Result<Option<Term>, Refused> {
     let asked = tokio::time::timeout(ANSWER_TIMEOUT, peer.get_term(GetTermRequest {}));
-    let answer = asked.await.ok()?.ok()?.into_inner();
-    if answer.term.is_empty() {
-        return None;
-    }
-    match verified(&answer.term, genesis) {
-        Ok(term) => Some(term),
-        Err(reason) => {
+    let Ok(Ok(answer)) = asked.await else {
+        return Ok(None);
+    };
+    match &answer.get_ref().term[..] {
+        [] => Ok(None),
+        bytes => verified(bytes, genesis, known).map(Some).map_err(|reason| {
             tracing::warn!(reason, "a peer's word about the committee is refused");
-            None
-        }
+            Refused
+        }),
     }
 }
 

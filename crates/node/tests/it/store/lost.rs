@@ -472,3 +472,48 @@ async fn who_runs_with_a_later_state_ends_for_good() {
     let again = again.expect("it waits for nobody").err();
     assert!(matches!(again, Some(NodeError::Void { .. })), "{again:?}");
 }
+
+/// Under the first rules the genesis alone cannot tell that the first key is old.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_sits_with_a_fresh_key_is_not_called_away_under_the_first() {
+    let loss = Loss::new(260, RulesNumber::FIRST);
+    let genesis = &loss.shard.genesis;
+    let seats = loss.shard.start_all().await;
+    let last = seats[0].header(last_height(&seats[0]).await).await;
+    stop_all(seats).await;
+    let (term, place) = (loss.term(last.clone()), loss.copy(&[0]));
+    let honest = loss.start(&term, place.path(), 0).await.unwrap();
+
+    // The liar has no seat in the committee that it makes up, so it does nothing but tell of it.
+    let mut members = genesis.members.clone();
+    members[1].identity = loss.fresh.genesis.members[0].identity;
+    members.sort_by_key(|member| member.identity);
+    let (epoch, key) = (Epoch(EPOCH.0 + 1), genesis.group_key);
+    let committee = quorate_types::Committee::new(last.chain, SHARD, epoch, None, key, members);
+    let committee = committee.unwrap().starting(term.committee.start());
+    let naming = Header {
+        epoch: EPOCH,
+        next_committee: committee.hash(),
+        ..last
+    };
+    let lie = Term {
+        committee,
+        certificate: certify(&loss.shard, naming),
+        vouched: None,
+        vouched_before: None,
+    };
+    let written = || std::fs::read(place.path().join("0/term")).unwrap();
+    let refused = until("the lie is refused", || async {
+        assert!(written() == term.to_bytes(), "it has left its term");
+        honest
+            .metric("quorate_peer_refused_total{reason=\"term\"}")
+            .await
+            > 0.0
+    });
+    tokio::select! {
+        () = refused => {}
+        ended = Box::pin(loss.start(&lie, place.path(), 1)) => panic!("the liar ended: {:?}", ended.err()),
+    }
+    assert_eq!(written(), term.to_bytes());
+    stop_all(vec![honest]).await;
+}
