@@ -14,6 +14,7 @@ use quorate_types::{
 
 pub(crate) use self::deliveries::{Deliveries, require_room};
 pub(crate) use self::pending::{Reservation, Reservations, has_room};
+use crate::duties::epochs::is_stopped;
 use crate::ledger::Execution;
 use crate::peers::Content;
 use crate::prepare::{is_known, signer_of};
@@ -415,6 +416,12 @@ impl Admission {
         let ahead = transaction.expiry.0.checked_sub(self.epoch().0);
         if ahead.is_none_or(|ahead| ahead > EXPIRY_AHEAD_MAX) {
             return Err(RejectCode::AtomicExpired);
+        }
+        // What a stopped shard decides may be held for ever, and what it is credited be lost. A cancel only frees.
+        let parts = transaction.participants.iter().map(|part| part.shard);
+        let mut shards = parts.chain([transaction.decider]);
+        if submitted && shards.any(|shard| is_stopped(&self.snapshot, shard)) {
+            return Err(RejectCode::ChannelFull);
         }
         let part = transaction.participant(own).filter(|_| submitted);
         for leg in part.map_or(&[][..], |part| part.debits.as_slice()) {

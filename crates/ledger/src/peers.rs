@@ -272,14 +272,13 @@ impl Peers {
             let rules = state.rules();
             key.epoch <= header.epoch || !rules.is_broken(crate::duties::Mutation::OldKeyCounts)
         });
-        let last = epochs::last_used(state, header.shard);
+        let is_stopped = epochs::is_stopped(state, header.shard);
         #[cfg(feature = "test-utils")]
-        let last = last.filter(|_| {
-            let rules = state.rules();
-            !rules.is_broken(crate::duties::Mutation::StoppedTaken)
-        });
-        // The first key signs for any epoch, so only a fresh one ends a stop.
-        if last.is_some_and(|last| header.epoch <= last.epoch || fresh.is_none()) {
+        let is_stopped = is_stopped
+            && !state
+                .rules()
+                .is_broken(crate::duties::Mutation::StoppedTaken);
+        if is_stopped {
             return Err(RejectCode::OtherEpoch);
         }
         peer.require_certified(certificate, fresh.as_ref())?;

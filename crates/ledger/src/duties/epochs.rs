@@ -180,7 +180,8 @@ pub fn last_used(pieces: &dyn Pieces, shard: ShardId) -> Option<LastUsed> {
 }
 
 /// Whether another shard has stopped, and the chain has heard of no later key of it.
-pub(crate) fn is_stopped(pieces: &dyn Pieces, shard: ShardId) -> bool {
+#[must_use]
+pub fn is_stopped(pieces: &dyn Pieces, shard: ShardId) -> bool {
     let last = last_used(pieces, shard);
     last.is_some_and(|last| peer(pieces, shard).is_none_or(|key| key.epoch <= last.epoch))
 }

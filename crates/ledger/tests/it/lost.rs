@@ -3,6 +3,7 @@
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
 use quorate_beacon::{Answer, DrawnSeats, Operation, Phase};
+use quorate_crossing::{AtomicTransaction, CreditLeg, DebitLeg, Participant};
 use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
 use quorate_ledger::duties::record::Ceremony;
 use quorate_ledger::duties::vacant::{OfShard, founded};
@@ -16,6 +17,7 @@ use quorate_types::{
 };
 
 use crate::beacon::{World, world};
+use crate::shards::atomic::sign;
 use crate::support::{GOLD, Person, block, codes, commit, creation, transaction};
 
 const LOST: ShardId = ShardId(1);
@@ -317,6 +319,45 @@ fn no_payment_to_it_is_admitted_until_it_has_another_key() {
         post: false,
     };
     let payment = payer.sign(transaction(genesis, body, 1));
+    let atomic = |decider| {
+        let debit = DebitLeg {
+            owner: payer.key,
+            sub: 0,
+            asset: GOLD,
+            amount: 1,
+        };
+        let credit = CreditLeg {
+            account: payer.id,
+            asset: GOLD,
+            amount: 1,
+        };
+        let part = |shard, debits, credits| Participant {
+            shard,
+            debits,
+            credits,
+        };
+        let whole = AtomicTransaction {
+            chain: genesis.network.as_ref().unwrap().id(),
+            decider,
+            nonce: 1,
+            expiry: genesis.epoch,
+            cancel_keys: Vec::new(),
+            participants: vec![
+                part(LOST, Vec::new(), vec![credit]),
+                part(OTHER, vec![debit], Vec::new()),
+            ],
+            operation: None,
+        };
+        let body = Body::SubmitAtomic {
+            from: payer.id,
+            atomic: sign(whole, &[1]).to_bytes(),
+        };
+        payer.sign(Transaction {
+            max_fee: 100,
+            ..transaction(genesis, body, 1)
+        })
+    };
+    let payments = [payment, atomic(LOST), atomic(OTHER)];
     let stop = |epoch| {
         let stop = Stop { shard: LOST, epoch };
         let entry = (Stop::key(LOST), &stop.to_bytes()[..]);
@@ -356,7 +397,9 @@ fn no_payment_to_it_is_admitted_until_it_has_another_key() {
         assert_eq!(codes(&other.execute(&next).unwrap()), [None]);
         let limits = AdmissionLimits::default();
         let mut admission = Admission::new(ValidatorIndex(0), other.snapshot(), limits);
-        let verdict = admission.admit(payment.clone(), Round(1));
-        assert_eq!(verdict.err(), Some(code.into()), "at height {height}");
+        for payment in &payments {
+            let verdict = admission.admit(payment.clone(), Round(1));
+            assert_eq!(verdict.err(), Some(code.into()), "at height {height}");
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Several shards in one network: what a ledger does with messages that it did not make.
 
-mod atomic;
+pub(crate) mod atomic;
 mod captured;
 mod largest;
 mod market;

@@ -35,7 +35,7 @@ pub(super) fn submit(
     payer.sign(transaction)
 }
 
-pub(super) fn sign(transaction: AtomicTransaction, seeds: &[u8]) -> SignedAtomic {
+pub(crate) fn sign(transaction: AtomicTransaction, seeds: &[u8]) -> SignedAtomic {
     let id = transaction.id();
     let signatures = transaction.owners().into_iter().map(|key| {
         let mut signers = seeds.iter().map(|seed| owner(*seed));
