@@ -21,4 +21,6 @@ pub mod tasks;
 pub mod time;
 
 pub use runtime::database;
-pub use runtime::{Addresses, Node, NodeError, RivalError, StartOptions, complete_peers, sitting};
+pub use runtime::{
+    Addresses, Node, NodeError, Ports, RivalError, StartOptions, complete_peers, sitting, turned_at,
+};

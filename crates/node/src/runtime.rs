@@ -36,6 +36,7 @@ mod market;
 mod naming;
 mod newcomer;
 mod peers;
+mod ports;
 mod preparation;
 mod pruning;
 mod randomness;
@@ -72,9 +73,11 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use self::store::LOG_DIRECTORY;
 pub use addresses::complete_peers;
 pub use error::NodeError;
+pub use ports::Ports;
 pub use rival::RivalError;
 pub use start::{StartOptions, sitting};
 pub(crate) use term::present;
+pub use term::turned_at;
 
 use crate::tasks;
 use shared::Shared;
@@ -105,6 +108,7 @@ pub struct Addresses {
 /// below that. What runs under load is started by plain functions, which are compiled here (ADR 0058).
 pub struct Node {
     addresses: Addresses,
+    ports: Ports,
     shared: Arc<Shared>,
     released: oneshot::Receiver<Infallible>,
     fatal: mpsc::UnboundedReceiver<NodeError>,
@@ -154,6 +158,11 @@ impl Node {
         self.shared.next_share().as_ref().map(copy_share)
     }
 
+    /// Keeps its clients' ports open beyond its shutdown, for [`Node::start_at`].
+    pub fn keep_ports(&mut self) -> Ports {
+        std::mem::take(&mut self.ports)
+    }
+
     /// Resolves with the reason if the node cannot go on, or with `None` if an operator asked it to stop.
     pub async fn wait(&mut self) -> Option<NodeError> {
         let error = tokio::select! {
@@ -170,6 +179,7 @@ impl Node {
     /// # Errors
     /// The first error that a thread met since the start, or a thread that panicked.
     pub async fn shutdown(mut self) -> Result<(), NodeError> {
+        self.ports.close();
         let broken = self.broken;
         let stopped = if broken {
             let stopped = tokio::time::timeout(RELEASE_TIMEOUT, self.stop_all());

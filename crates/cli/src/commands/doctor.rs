@@ -9,15 +9,20 @@ mod machine;
 mod peers;
 mod shards;
 
+use std::time::{Duration, SystemTime};
+
 use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::output;
+use quorate_console::{output, tell};
 use quorate_files::config::Config;
-use quorate_node::{complete_peers, share};
+use quorate_node::{complete_peers, share, turned_at};
 use serde::Serialize;
 
 use self::finding::{Finding, Verdict};
 use crate::args::DoctorArgs;
+
+/// How long validators may take from one term to the next.
+const TURN: Duration = Duration::from_secs(5);
 
 #[derive(Serialize)]
 struct Report {
@@ -28,7 +33,25 @@ struct Report {
 }
 
 pub(crate) async fn run(args: DoctorArgs, json: bool) -> Result<(), Failure> {
-    let mut config = Config::read(&args.config).or_fail(Kind::File)?;
+    let config = Config::read(&args.config).or_fail(Kind::File)?;
+    let since = SystemTime::now() - TURN;
+    let mut report = look(config.clone()).await;
+    // Between two terms a validator looks like its own rival, and its peers look gone.
+    if report.faults > 0 && turned_at(&config.data_dir) > Some(since) {
+        tell!("the committee has just turned: looking again in {TURN:?}...");
+        tokio::time::sleep(TURN).await;
+        report = look(config).await;
+    }
+    output::print(json, &report, text)?;
+    let story = match report.faults {
+        0 => return Ok(()),
+        1 => anyhow!("1 thing must be put right"),
+        faults => anyhow!("{faults} things must be put right"),
+    };
+    Err(Failure::new(Kind::NotReady, story))
+}
+
+async fn look(mut config: Config) -> Report {
     let shares = [
         Some(&config.share_keystore),
         config.next_share_keystore.as_ref(),
@@ -57,18 +80,11 @@ pub(crate) async fn run(args: DoctorArgs, json: bool) -> Result<(), Failure> {
             .filter(|found| found.verdict == verdict)
             .count()
     };
-    let report = Report {
+    Report {
         faults: count(Verdict::Fail),
         warnings: count(Verdict::Warn),
         findings: found,
-    };
-    output::print(json, &report, text)?;
-    let story = match report.faults {
-        0 => return Ok(()),
-        1 => anyhow!("1 thing must be put right"),
-        faults => anyhow!("{faults} things must be put right"),
-    };
-    Err(Failure::new(Kind::NotReady, story))
+    }
 }
 
 fn text(report: &Report) -> String {

@@ -8,7 +8,7 @@ use quorate_crypto::ShareSecret;
 use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_node::share;
-use quorate_node::{Node, NodeError, StartOptions};
+use quorate_node::{Node, NodeError, Ports, StartOptions};
 use quorate_types::{Epoch, Round};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
@@ -45,11 +45,13 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
         lost_disk: args.lost_disk,
         ..usual
     };
+    let mut ports = Ports::default();
     loop {
         let once = run_once(
             &config,
             secrets.duplicate(),
             how,
+            &mut ports,
             &mut stop,
             &mut supervisor,
         );
@@ -181,10 +183,11 @@ async fn run_once(
     config: &Config,
     secrets: Secrets,
     how: StartOptions,
+    ports: &mut Ports,
     stop: &mut Stop,
     supervisor: &mut Supervisor,
 ) -> Result<End, Failure> {
-    let starting = Node::start_how(config.clone(), secrets, how);
+    let starting = Node::start_at(config.clone(), secrets, how, std::mem::take(ports));
     // Joining may wait long for peers; what it has fetched by then is kept, and so is what waits for a block.
     let started = tokio::select! {
         started = starting => started,
@@ -239,6 +242,9 @@ async fn run_once(
         }
         Err(error) => {
             let made = node.next_share();
+            if matches!(error, NodeError::TermOver { .. }) {
+                *ports = node.keep_ports();
+            }
             // What still can be written is written; the first error is the one to tell.
             let _ = node.shutdown().await;
             Ok(match error {

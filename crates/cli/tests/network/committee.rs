@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
+use std::io::{BufRead, BufReader};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
@@ -268,6 +269,19 @@ pub(crate) fn quorate(arguments: &[&str]) -> Command {
         .stdout(Stdio::null())
         .stdin(Stdio::null());
     command
+}
+
+/// Starts the program, and waits until it has told some words.
+pub(crate) fn telling(arguments: &[&str], words: &str) -> Child {
+    let mut command = quorate(arguments);
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.as_mut().unwrap());
+    let mut told = String::new();
+    while !told.contains(words) {
+        assert!(lines.read_line(&mut told).unwrap() > 0, "it ended: {told}");
+    }
+    child
 }
 
 /// Runs the program to its end.

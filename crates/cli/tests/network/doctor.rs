@@ -1,13 +1,15 @@
 //! The doctor names what is wrong, and has nothing to say against a validator that is well.
 
+use std::fs::File;
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::fs::PermissionsExt;
+use std::time::{Duration, SystemTime};
 
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use serde_json::Value;
 
-use crate::committee::{Committee, finished, until};
+use crate::committee::{Committee, finished, telling, until};
 
 /// What the doctor says of validator 0 with a configuration that differs from its own.
 struct Report {
@@ -186,4 +188,20 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
         "nobody was disturbed"
     );
     committee.require_no_evidence().await;
+}
+
+#[test]
+fn what_passes_just_after_a_turn_is_no_fault() {
+    let committee = Committee::lay_out();
+    let taken = TcpListener::bind(committee.listen(0).public).unwrap();
+    let term = committee.path("validator-0/data/term");
+    std::fs::create_dir_all(term.parent().unwrap()).unwrap();
+    // However slowly the doctor starts.
+    let soon = SystemTime::now() + Duration::from_secs(60);
+    File::create(&term).unwrap().set_modified(soon).unwrap();
+    let config = committee.config(0).display().to_string();
+    let doctor = telling(&["doctor", "--config", &config], "looking again");
+    drop(taken);
+    let report = String::from_utf8(doctor.wait_with_output().unwrap().stdout).unwrap();
+    assert!(report.contains("can listen where it must"), "{report}");
 }

@@ -1,10 +1,12 @@
-//! The first payment to somebody, on a chain where accounts cost something.
+//! Payments: the first to somebody, one with witnesses, and one whose validator starts again.
 
 use curve25519_dalek::edwards::CompressedEdwardsY;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use quorate_types::{AccountId, IdentityKey};
 use serde_json::Value;
 
-use crate::committee::{Committee, finished};
+use crate::committee::{Committee, ended, finished, telling};
 
 /// The first sub-account of an owner whose id looks like a public key, and that id.
 fn like_a_key(owner: &str) -> (u32, String) {
@@ -138,4 +140,48 @@ async fn f_and_one_equal_receipts_spare_the_wait_for_a_certificate() {
         error["rejected"] == "BadSequence" && error["lane"] == 1,
         "{error}"
     );
+}
+
+/// One that stops keeps what waits for a block, and one that is killed does not.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_payment_happens_once_though_its_validator_starts_again() {
+    let mut committee = Committee::lay_out();
+    let files = [
+        "accounts/0.json",
+        "accounts/1.json",
+        "passphrase",
+        "genesis.json",
+    ];
+    let [payer, payee, passphrase, genesis] =
+        files.map(|name| committee.path(name).display().to_string());
+    let json =
+        |arguments: &[&str]| serde_json::from_slice::<Value>(&finished(arguments).stdout).unwrap();
+    let shown = json(&["--json", "keys", "show", &payee]);
+    let (to, endpoint) = (shown["account"].as_str().unwrap(), committee.public(0));
+    let at = ["--endpoint", &endpoint, "--genesis", &genesis];
+    let balance = || {
+        let shown = json(&[&["--json", "account", "show", to], &at[..]].concat());
+        shown["free"][0]["atoms"]
+            .as_str()
+            .unwrap()
+            .parse::<u64>()
+            .unwrap()
+    };
+    let what = ["tx", "transfer", "--to", to, "--amount", "7"];
+    let keys = ["--from-key", &payer, "--passphrase-file", &passphrase];
+    (0..3).for_each(|index| committee.run(index));
+    committee.reach(&[0], 1).await;
+    for signal in [Signal::SIGTERM, Signal::SIGKILL] {
+        let had = balance();
+        committee.kill(2);
+        let paying = telling(&[&what[..], &keys, &at].concat(), "waiting for");
+        kill(Pid::from_raw(committee.pid(0).cast_signed()), signal).unwrap();
+        ended(committee.take(0)).await;
+        committee.run(0);
+        committee.run(2);
+        let paid = paying.wait_with_output().unwrap();
+        let told = String::from_utf8_lossy(&paid.stderr);
+        assert!(paid.status.success(), "{signal}: {told}");
+        assert_eq!(balance(), had + 7, "{signal}");
+    }
 }

@@ -231,11 +231,17 @@ async fn a_committee_that_would_rest_gets_fresh_shares_after_so_many_heights() {
         std::fs::write(committee.config(index), config.to_toml()).unwrap();
         committee.run(index);
     }
-    let story = || committee.log(0);
-    until("the next term", story, async || {
-        epoch(&committee, 0).await >= Some(1)
-    })
-    .await;
+    committee.reach(&[0], 1).await;
+    let public = committee.listen(0).public;
+    let knocking = async {
+        while tokio::net::TcpStream::connect(public).await.is_ok() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::select! {
+        () = until_in_epoch(&committee, &[0], 1) => {}
+        () = knocking => panic!("a client is refused at the turn"),
+    }
 }
 
 /// Of one block one word is verified. Both wait at a validator that has no peers yet, and so get into the same block.

@@ -25,6 +25,7 @@ use super::error::NodeError;
 use super::fetches::{self, Fetch};
 use super::inbox::{Arrival, Inbox};
 use super::peers::Peer;
+use super::ports::Ports;
 use super::shared::Shared;
 use super::{threads, watch};
 use crate::api::{
@@ -54,8 +55,13 @@ pub(crate) struct Listeners {
 }
 
 impl Listeners {
-    pub(crate) async fn bind(config: &Config) -> Result<Self, NodeError> {
-        let public = bind("public", config.listen.public).await?;
+    pub(crate) async fn bind(config: &Config, mut ports: Ports) -> Result<Self, NodeError> {
+        let public = ports.take(config.listen.public);
+        let metrics = ports.take(config.listen.metrics);
+        let http = config.listen.http.and_then(|address| ports.take(address));
+        // The configuration may have changed, and what is left be in the way.
+        drop(ports);
+        let public = bind("public", config.listen.public, public).await?;
         let admin = &config.listen.admin;
         if admin.is_exposed() {
             tracing::warn!(
@@ -70,10 +76,10 @@ impl Listeners {
             error,
         };
         let admin = ClientListener::bind(admin).await.map_err(refused)?;
-        let peer = bind("peer", config.listen.peer).await?;
-        let metrics = bind("metrics", config.listen.metrics).await?;
+        let peer = bind("peer", config.listen.peer, None).await?;
+        let metrics = bind("metrics", config.listen.metrics, metrics).await?;
         let http = match config.listen.http {
-            Some(address) => Some(bind("http", address).await?),
+            Some(address) => Some(bind("http", address, http).await?),
             None => None,
         };
         let address =
@@ -98,6 +104,11 @@ impl Listeners {
     /// The operator's and that of metrics, for whoever answers there before the node does.
     pub(crate) fn lend(&self) -> io::Result<(ClientListener, TcpListener)> {
         Ok((self.admin.lend()?, lend_port(&self.metrics)?))
+    }
+
+    /// Those of clients and of metrics, for the next term.
+    pub(crate) fn ports(&self) -> io::Result<Ports> {
+        Ports::of([&self.public, &self.metrics].into_iter().chain(&self.http))
     }
 
     /// Serves on all of them until the node stops.
@@ -187,7 +198,14 @@ fn serving(
     })
 }
 
-async fn bind(what: &'static str, address: SocketAddr) -> Result<TcpListener, NodeError> {
+async fn bind(
+    what: &'static str,
+    address: SocketAddr,
+    kept: Option<TcpListener>,
+) -> Result<TcpListener, NodeError> {
+    if let Some(kept) = kept {
+        return Ok(kept);
+    }
     TcpListener::bind(address)
         .await
         .map_err(|error| NodeError::Listen {

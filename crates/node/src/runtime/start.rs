@@ -26,6 +26,7 @@ use super::blocks::BlockIndex;
 use super::error::NodeError;
 use super::evidence::EvidenceFile;
 use super::listen::Listeners;
+use super::ports::Ports;
 use super::pruning::Floor;
 use super::randomness::Randomness;
 use super::rival::Rival;
@@ -72,10 +73,24 @@ impl Node {
         secrets: Secrets,
         how: StartOptions,
     ) -> Result<Self, NodeError> {
+        Box::pin(Self::start_at(config, secrets, how, Ports::default())).await
+    }
+
+    /// As [`Node::start_how`], at the ports that the node before has kept open.
+    ///
+    /// # Errors
+    /// [`NodeError`]: nothing was left running.
+    pub async fn start_at(
+        config: Config,
+        secrets: Secrets,
+        how: StartOptions,
+        mut ports: Ports,
+    ) -> Result<Self, NodeError> {
         let mut told = false;
         loop {
             let (config, secrets) = (config.clone(), secrets.duplicate());
-            match Box::pin(Self::start_with(config, secrets, None, how)).await {
+            let ports = std::mem::take(&mut ports);
+            match Box::pin(Self::start_with(config, secrets, None, how, ports)).await {
                 Err(error) if error.passes() => {
                     if !std::mem::replace(&mut told, true) {
                         tracing::error!("{error}: the validator starts as soon as that has passed");
@@ -103,7 +118,14 @@ impl Node {
             log: AnyDisk::Memory(log),
             tables: tables.map(AnyDisk::Memory),
         };
-        Box::pin(Self::start_with(config, secrets, Some(disks), how)).await
+        Box::pin(Self::start_with(
+            config,
+            secrets,
+            Some(disks),
+            how,
+            Ports::default(),
+        ))
+        .await
     }
 
     async fn start_with(
@@ -111,12 +133,13 @@ impl Node {
         secrets: Secrets,
         disks: Option<Disks>,
         how: StartOptions,
+        mut ports: Ports,
     ) -> Result<Self, NodeError> {
         open_files::raise();
         let genesis = quorate_files::genesis_file::read(&config.genesis)
             .map_err(|error| NodeError::GenesisFile(Box::new(error)))?;
         let (mut config, mut secrets) = (config, secrets);
-        let seat = Seat::take(&mut config, &genesis, &mut secrets, how).await?;
+        let seat = Seat::take(&mut config, &genesis, &mut secrets, how, &mut ports).await?;
         let (committee, me) = (seat.committee.clone(), seat.me);
         let secrets = secrets.for_member(&committee.members()[me.position()], &mut config);
         let past = Past::read(&config, &seat, how)?;
@@ -128,7 +151,8 @@ impl Node {
         let share = secrets.share.ok_or(KeyError::ForeignShare { index: me })?;
         let cryptography = BlsCryptography::new(committee.clone(), secrets.identity, share)?;
         let carriers = carrier::reach(&config, &genesis)?;
-        let listeners = Listeners::bind(&config).await?;
+        let listeners = Listeners::bind(&config, ports).await?;
+        let ports = listeners.ports().map_err(NodeError::system("listener"))?;
         let process = how.process.map_or_else(draw_process, Ok)?;
 
         let metrics = Metrics::new(&committee, me, &pool_limits(&config));
@@ -305,6 +329,7 @@ impl Node {
         }
         Ok(Self {
             addresses,
+            ports,
             shared,
             released,
             fatal,

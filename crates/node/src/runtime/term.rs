@@ -10,6 +10,7 @@ mod leaving;
 
 use std::io::ErrorKind;
 use std::path::Path;
+use std::time::SystemTime;
 
 use quorate_consensus::Checkpoint;
 use quorate_files::secrets::Secrets;
@@ -68,6 +69,12 @@ pub(crate) fn present(
     let term =
         verified(&bytes, genesis, None).map_err(|reason| NodeError::Term { path, reason })?;
     Ok((term.committee.clone(), Some(term)))
+}
+
+/// When a data directory last heard of another committee, if it has.
+#[must_use]
+pub fn turned_at(data_dir: &Path) -> Option<SystemTime> {
+    data_dir.join(FILE).metadata().ok()?.modified().ok()
 }
 
 /// Which committee sits by the tables, where the file is gone: writes the file again.

@@ -13,7 +13,7 @@ use quorate_console::shell;
 use quorate_console::tell;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_rpc::types::v1::TransactionOutcome;
-use quorate_rpc::{metadata_of, reason_of};
+use quorate_rpc::{ErrorReason, metadata_of, reason_of};
 use quorate_types::{
     AccountId, Body, Encode, IdentityKey, RejectCode, SignedTransaction, TransactionId,
 };
@@ -87,12 +87,8 @@ impl Handed<'_> {
             Wait::Committed => WaitFor::Committed,
             Wait::Certified => WaitFor::Certified,
         };
-        let request = SubmitTransactionRequest {
-            transaction: self.signed.bytes.clone().into(),
-            wait: wait.into(),
-        };
         let mut service = self.client.submit();
-        let mut answer = pin!(service.submit_transaction(within(request, WAIT)));
+        let mut answer = pin!(service.submit_transaction(within(self.request(wait), WAIT)));
         let answer = match timeout(PATIENCE, &mut answer).await {
             Ok(answer) => answer,
             Err(_) => {
@@ -119,13 +115,20 @@ impl Handed<'_> {
         if was_refused(&status) {
             return Err(self.refused(&status));
         }
-        // Whoever answers with a reason has said all that it knows.
-        if reason_of(&status).is_none()
+        // Whoever answers with a reason has said all that it knows, unless it is only between two terms.
+        if matches!(reason_of(&status), None | Some(ErrorReason::ShuttingDown))
             && let Some(outcome) = self.ask_again().await
         {
             return Ok(outcome);
         }
         Err(self.in_doubt(self.client.refused(&status)))
+    }
+
+    fn request(&self, wait: WaitFor) -> SubmitTransactionRequest {
+        SubmitTransactionRequest {
+            transaction: self.signed.bytes.clone().into(),
+            wait: wait.into(),
+        }
     }
 
     /// Whether it is as far as is wanted.
@@ -140,13 +143,16 @@ impl Handed<'_> {
     /// Asks over new lines for a while. `None`: nobody says that it is as far as is wanted.
     async fn ask_again(&self) -> Option<Option<TransactionOutcome>> {
         tell!("the line broke; asking again...");
-        let end = Instant::now() + DEADLINE;
+        let end = Instant::now() + WAIT;
         while Instant::now() < end {
             sleep(PAUSE).await;
             let Ok(client) = self.client.again().await else {
                 continue;
             };
             let Ok(outcome) = client.outcome(self.signed.id).await else {
+                // It may never have got there, and happens once at most. That it is refused now says nothing of the first time.
+                let request = within(self.request(WaitFor::Accepted), DEADLINE);
+                let _ = client.submit().submit_transaction(request).await;
                 continue;
             };
             if self.is_enough(outcome.as_ref()) {

@@ -10,6 +10,7 @@ use super::options::StartOptions;
 use crate::runtime::addresses::complete_peers;
 use crate::runtime::error::NodeError;
 use crate::runtime::forgetting::Needed;
+use crate::runtime::ports::Ports;
 use crate::runtime::seats::{self, Lack};
 use crate::runtime::term::{self, present};
 use crate::runtime::{forgetting, rival};
@@ -32,6 +33,7 @@ impl Seat {
         genesis: &Genesis,
         secrets: &mut Secrets,
         how: StartOptions,
+        ports: &mut Ports,
     ) -> Result<Self, NodeError> {
         let had_rival = rival::check(&config.data_dir, how.only_one)?;
         let (mut committee, mut term) = present(&config.data_dir, genesis)?;
@@ -41,6 +43,10 @@ impl Seat {
             && let Some(found) = term::recover(&config.data_dir, genesis, &own)?
         {
             (committee, term) = (found.committee.clone(), Some(found));
+        }
+        if !term::seats(&committee, secrets) {
+            // That may take long, and clients had better ask another.
+            ports.close();
         }
         // Where the members of a later committee are, of which the configuration may know none.
         complete_peers(config, &committee);
