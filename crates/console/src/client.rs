@@ -11,6 +11,7 @@ use quorate_rpc::admin::v1::ceremony_service_client::CeremonyServiceClient;
 use quorate_rpc::beacon::v1::beacon_service_client::BeaconServiceClient;
 use quorate_rpc::common::v1::ServiceInfo;
 use quorate_rpc::crossing::v1::cross_shard_service_client::CrossShardServiceClient;
+use quorate_rpc::crossing::v1::{GetChannelsRequest, GetChannelsResponse};
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::ledger::v1::{
     GetAccountRequest, GetAccountResponse, GetCertificateRequest, GetProofRequest,
@@ -150,6 +151,13 @@ impl Client {
             .into_inner()
             .certificate;
         certificate.ok_or_else(|| self.incomplete("certificate"))
+    }
+
+    /// How far the shard is with each other one. Nothing of it is verified.
+    pub async fn channels(&self) -> Result<GetChannelsResponse, Failure> {
+        let request = within(GetChannelsRequest {}, DEADLINE);
+        let answer = self.crossing().get_channels(request).await;
+        Ok(answer.map_err(|status| self.refused(&status))?.into_inner())
     }
 
     /// A round of randomness, or the newest one. Nothing of it is verified.

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
-use quorate_console::client::{Client, DEADLINE, within};
+use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::trust::Trust;
 use quorate_files::genesis_file;
-use quorate_rpc::crossing::v1::{Channel, GetChannelsRequest};
+use quorate_rpc::crossing::v1::Channel;
 use quorate_types::{AccountId, AssetId, Body, EntryKey, ShardId};
 use serde::Serialize;
 use tokio::time::Instant;
@@ -114,23 +114,55 @@ impl Destination {
         }))
     }
 
-    /// Waits until a payment that `source`'s shard `own` has certified was consumed.
-    pub(crate) async fn arrival(&self, source: &Client, own: ShardId) -> Result<Arrived, Failure> {
-        let shard = self.shard;
-        // The payment is certified, so its message is among those that are there now, sent or waiting for room.
-        let Channel { sent, waiting, .. } = channel(source, shard).await?;
-        let message = sent.map(|sent| sent.saturating_add(waiting.unwrap_or_default()));
-        let end = Instant::now() + WAIT;
-        while channel(&self.client, own).await?.consumed < message {
-            if Instant::now() > end {
+    /// Waits until a payment that `source`'s shard `own` has certified at a `height` was consumed.
+    pub(crate) async fn arrival(
+        &self,
+        source: &Client,
+        own: ShardId,
+        height: Option<u64>,
+    ) -> Result<Arrived, Failure> {
+        let (shard, end) = (self.shard, Instant::now() + WAIT);
+        // Its message is among those that are there from that height on, sent or waiting for room.
+        let messages = until(end, async || {
+            let (channel, at) = channel(source, shard).await?;
+            self.require(Some(at) >= height)?;
+            let sent = channel
+                .sent
+                .ok_or_else(|| source.incomplete("number of messages"))?;
+            Ok(sent.saturating_add(channel.waiting()))
+        });
+        let messages = messages.await?;
+        until(end, async || {
+            let (channel, at) = channel(&self.client, own).await?;
+            if channel.stopped && channel.consumed() < messages {
                 let error = anyhow!(
-                    "nobody has carried it to shard {shard} yet: `quorate shard status` says whether that goes on, and \
-                     `quorate doctor` whether its validators reach this shard"
+                    "shard {shard} takes nothing of shard {own}, which the beacon has stopped: `quorate validator list` says why"
                 );
                 return Err(Failure::new(Kind::Incomplete, error));
             }
-            tokio::time::sleep(POLL).await;
+            self.require(channel.consumed() >= messages)?;
+            let arrived = self.account().await?;
+            self.require(arrived.height >= at)?;
+            Ok(arrived)
+        })
+        .await
+    }
+
+    /// Fails unless a validator has come far enough. One that has started again may show less than it did.
+    fn require(&self, is_there: bool) -> Result<(), Failure> {
+        if is_there {
+            return Ok(());
         }
+        let error = anyhow!(
+            "nobody has carried it to shard {} yet: `quorate shard status` says whether that goes on, and \
+             `quorate doctor` whether its validators reach this shard",
+            self.shard
+        );
+        Err(Failure::new(Kind::Incomplete, error))
+    }
+
+    /// The account that is paid, as it is now.
+    async fn account(&self) -> Result<Arrived, Failure> {
         let key = EntryKey::Account(self.to);
         let on_market = entry::<quorate_settlement::Account>(&self.client, &self.trust, &key, None);
         let (found, header) = match on_market.await? {
@@ -149,7 +181,7 @@ impl Destination {
         };
         let (free, collateral) = found.unwrap_or_default();
         Ok(Arrived {
-            shard: shard.0,
+            shard: self.shard.0,
             height: header.header().height.0,
             exists: found.is_some(),
             existed: self.exists,
@@ -160,13 +192,26 @@ impl Destination {
     }
 }
 
-async fn channel(client: &Client, other: ShardId) -> Result<Channel, Failure> {
-    let request = within(GetChannelsRequest {}, DEADLINE);
-    let answer = client.crossing().get_channels(request).await;
-    let answer = answer.map_err(|status| client.refused(&status))?;
-    let mut channels = answer.into_inner().channels.into_iter();
-    let found = channels.find(|channel| channel.shard == other.0);
-    found.ok_or_else(|| client.incomplete("channel"))
+/// Asks until there is an answer, or the time is up. Validators start again whenever a committee turns.
+async fn until<T>(end: Instant, ask: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+    loop {
+        let may_pass = |it: &Failure| matches!(it.kind(), Kind::Endpoint | Kind::Incomplete);
+        match ask().await {
+            Err(failure) if may_pass(&failure) && Instant::now() < end => {}
+            answer => return answer,
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+/// What a validator says of another shard, and at which height.
+async fn channel(client: &Client, other: ShardId) -> Result<(Channel, u64), Failure> {
+    let answer = client.channels().await?;
+    let header = answer.certificate.and_then(|it| it.header);
+    let header = header.ok_or_else(|| client.incomplete("certificate"))?;
+    let found = answer.channels.into_iter().find(|it| it.shard == other.0);
+    let found = found.ok_or_else(|| client.incomplete("channel"))?;
+    Ok((found, header.height()))
 }
 
 /// The other shard's key: from the genesis file, which names all shards, or by the endpoint's own word.

@@ -2,16 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use quorate_console::client::{Client, DEADLINE, within};
+use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::shards::{Shards, given_for};
 use quorate_console::trust::unverified;
-use quorate_rpc::crossing::v1::{Channel, GetChannelsRequest};
+use quorate_rpc::crossing::v1::Channel;
 use quorate_types::ShardId;
 use serde::Serialize;
 
 use crate::args::ShardStatusArgs;
+
+const STOPPED: &str = "stopped by the beacon (`quorate validator list` says why)";
 
 #[derive(Serialize)]
 struct Shown {
@@ -28,6 +30,8 @@ struct ShownShard {
     certified: Option<Certified>,
     #[serde(skip_serializing_if = "Option::is_none")]
     trouble: Option<String>,
+    /// Another shard takes nothing of it, by the word of the validator that was asked there.
+    stopped: bool,
 }
 
 /// A certified height, verified.
@@ -90,13 +94,10 @@ pub(crate) async fn run(args: ShardStatusArgs, json: bool) -> Result<(), Failure
             shard: shard.0,
             certified,
             trouble,
+            stopped: false,
         });
     }
-    for (from, channels) in &answers {
-        let channels = channels.iter();
-        let rows = channels.map(|channel| ShownChannel::new(*from, channel, &answers));
-        shown.channels.extend(rows);
-    }
+    shown.add_channels(&answers);
     output::print(json, &shown, Shown::text)?;
     failed.map_or(Ok(()), Err)
 }
@@ -115,11 +116,7 @@ async fn ask(shards: &Shards, shard: ShardId, endpoints: &[String]) -> Result<An
 
 async fn ask_one(shards: &Shards, shard: ShardId, endpoint: &str) -> Result<Answer, Failure> {
     let client = Client::connect(endpoint).await?;
-    let request = within(GetChannelsRequest {}, DEADLINE);
-    let answer = client.crossing().get_channels(request).await;
-    let answer = answer
-        .map_err(|status| client.refused(&status))?
-        .into_inner();
+    let answer = client.channels().await?;
     let certificate = answer.certificate;
     let certificate = certificate.ok_or_else(|| client.incomplete("certificate"))?;
     let header = shards.key(shard)?.verify(&certificate);
@@ -156,6 +153,19 @@ impl ShownChannel {
 }
 
 impl Shown {
+    /// Adds what the shards say of each other.
+    fn add_channels(&mut self, answers: &BTreeMap<ShardId, Vec<Channel>>) {
+        for (from, channels) in answers {
+            let channels = channels.iter();
+            let rows = channels.map(|channel| ShownChannel::new(*from, channel, answers));
+            self.channels.extend(rows);
+        }
+        for shard in &mut self.shards {
+            let mut channels = answers.values().flatten();
+            shard.stopped = channels.any(|it| it.stopped && it.shard == shard.shard);
+        }
+    }
+
     fn text(&self) -> String {
         let none = || "-".to_owned();
         let shards = self.shards.iter().map(|shard| {
@@ -164,12 +174,14 @@ impl Shown {
                 certified.map_or_else(none, |certified| output::grouped(number(certified)))
             };
             let trouble = shard.trouble.as_deref().map(output::short_cause);
+            let stopped = shard.stopped.then(|| STOPPED.to_owned());
+            let trouble: Vec<String> = stopped.into_iter().chain(trouble).collect();
             [
                 shard.shard.to_string(),
                 of(|certified| certified.height),
                 of(|certified| certified.epoch),
                 of(|certified| certified.transactions),
-                trouble.unwrap_or_default(),
+                trouble.join("; "),
             ]
         });
         let channels = self.channels.iter().map(|channel| {
@@ -203,5 +215,37 @@ impl Shown {
         format!(
             "network {network}\n{shards}\nbetween them, by the word of the validators that were asked:\n{channels}"
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shard_is_stopped_by_what_the_others_say() {
+        let shard = |shard| ShownShard {
+            shard,
+            certified: None,
+            trouble: None,
+            stopped: false,
+        };
+        let mut shown = Shown {
+            network: String::new(),
+            shards: vec![shard(1), shard(2)],
+            channels: Vec::new(),
+        };
+        let of = |shard, stopped| {
+            vec![Channel {
+                shard,
+                stopped,
+                ..Channel::default()
+            }]
+        };
+        shown.add_channels(&[(ShardId(1), of(2, true)), (ShardId(2), of(1, false))].into());
+        let text = shown.text();
+        let rows = text.lines().filter(|row| row.contains(STOPPED));
+        let rows: Vec<_> = rows.map(|row| row.split_whitespace().nth(1)).collect();
+        assert_eq!(rows, [Some("2")], "{text}");
     }
 }

@@ -300,7 +300,7 @@ pub(crate) async fn carry_out(
         let paid = format!("transaction {} is certified and paid", signed.id());
         tell!("{paid}; waiting until it arrives...");
         let arrived = tokio::select! {
-            arrived = destination.arrival(&client, trust.key.shard()) => arrived,
+            arrived = destination.arrival(&client, trust.key.shard(), shown.height) => arrived,
             reason = stop.asked() => Err(anyhow!("stopped ({reason})").into()),
         };
         let unknown = format!("{paid}; whether it has arrived is not known");

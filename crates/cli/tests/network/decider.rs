@@ -1,20 +1,20 @@
 //! A shard that decides atomic transactions is gone for a while; so are one member of each shard, and a client under way. Or it is told
 //! to abort before it has heard of one.
 
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 
 use crate::committee::{quorate, until};
 use crate::pair::{ALL, FUNDS, Relay, Shard, start_apart, swap};
 
 /// Who is down from the start: f of 3f + 1.
 const DOWN: usize = 3;
-/// What the client pays that does not live to see it arrive.
+/// What a client pays from one shard to the other.
 const PAID: u64 = 1_000;
 /// How long a hold is watched that must not end.
 const WATCHED: u64 = 40;
 
-/// Pays from shard 1 to shard 2, and is killed when the money has left.
-async fn pay_and_die(one: &Shard, two: &Shard) {
+/// Pays from shard 1 to shard 2, and still waits for the arrival when the money has left.
+async fn pay(one: &Shard, two: &Shard) -> Child {
     let committee = &one.committee;
     let mut client = quorate(&["--endpoint", &committee.public(0), "tx", "transfer"])
         .arg("--from-key")
@@ -33,8 +33,7 @@ async fn pay_and_die(one: &Shard, two: &Shard) {
     let gone = async || one.shown()["free"][0]["atoms"] == left.as_str();
     until("the payment", || committee.log(1), gone).await;
     assert!(client.try_wait().unwrap().is_none(), "nobody carries yet");
-    client.kill().unwrap();
-    client.wait().unwrap();
+    client
 }
 
 /// Requires an exit code and words of a command that the owner on one shard gives there, with the other's signature.
@@ -89,7 +88,9 @@ async fn a_hold_ends_when_who_decides_is_back() {
     let [mut one, mut two] = start_apart(root).await;
     one.committee.kill(DOWN);
     two.committee.kill(DOWN);
-    pay_and_die(&one, &two).await;
+    let mut client = pay(&one, &two).await;
+    client.kill().unwrap();
+    client.wait().unwrap();
 
     let swapped = swap(&one, &two);
     let held = async || one.status(&swapped).as_deref() == Some("held");
@@ -137,4 +138,19 @@ async fn a_hold_ends_when_who_decides_is_back() {
     }
     one.committee.require_no_evidence().await;
     two.committee.require_no_evidence().await;
+}
+
+/// So it does at every turn of its committee.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_payment_is_followed_though_the_validator_there_starts_again() {
+    let directory = tempfile::tempdir().unwrap();
+    let root = directory.path();
+    let [one, mut two] = start_apart(root).await;
+    let mut client = pay(&one, &two).await;
+    two.committee.kill(0);
+    let _relay = Relay::start([&one, &two], root.join("relay.txt"));
+    // Longer than between two looks of the client's.
+    tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+    two.committee.run(0);
+    assert_eq!(client.wait().unwrap().code(), Some(0));
 }

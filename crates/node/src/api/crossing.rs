@@ -76,6 +76,7 @@ impl<V: LedgerView> CrossShardService for CrossShardApi<V> {
                 consumed: Some(head.consumed),
                 waiting: Some(load.saturating_sub(unacknowledged)),
                 epoch: key.map_or(0, |key| key.epoch.0),
+                stopped: epochs::is_stopped(&state.snapshot, head.destination),
             }
         });
         Ok(Response::new(GetChannelsResponse {

@@ -33,6 +33,9 @@ pub struct Channel {
     /// The epoch of the newest key that this shard knows of it; 0 while that is the one of the genesis.
     #[prost(uint64, tag = "6")]
     pub epoch: u64,
+    /// The beacon has stopped it: this shard takes nothing of it, and its validators admit no payment to it, until it has a later key.
+    #[prost(bool, tag = "7")]
+    pub stopped: bool,
 }
 /// Request of GetBundle.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

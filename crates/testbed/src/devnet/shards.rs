@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use quorate_console::audit::gather;
 use quorate_console::beacon::BeaconState;
-use quorate_console::client::{Client, DEADLINE, within};
+use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output;
 use quorate_console::shards::Shards;
@@ -21,7 +21,6 @@ use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_crypto::IdentitySecret;
 use quorate_load::{Load, Tally};
 use quorate_node::random;
-use quorate_rpc::crossing::v1::GetChannelsRequest;
 use quorate_types::{Epoch, Execution, ShardId};
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -390,12 +389,7 @@ async fn until_quiet(endpoints: &BTreeMap<ShardId, Vec<String>>) -> Result<(), F
     loop {
         let mut open = None;
         for (shard, client) in &clients {
-            let request = within(GetChannelsRequest {}, DEADLINE);
-            let answer = client.crossing().get_channels(request).await;
-            let channels = answer
-                .map_err(|status| client.refused(&status))?
-                .into_inner()
-                .channels;
+            let channels = client.channels().await?.channels;
             let waits = |channel: &&quorate_rpc::crossing::v1::Channel| {
                 channel.sent != channel.acknowledged || channel.waiting != Some(0)
             };

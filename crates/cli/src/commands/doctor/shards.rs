@@ -7,11 +7,12 @@ use quorate_console::output::grouped;
 use quorate_files::config::Config;
 use quorate_node::net::Authorities;
 use quorate_rpc::common::v1::ServiceInfo;
+use quorate_rpc::crossing::v1::Channel;
 use quorate_types::{ChainId, Network, ShardId};
 use tokio::time::timeout;
 
 use super::files::Known;
-use super::finding::Finding;
+use super::finding::{Finding, Verdict};
 
 /// How long one may take to answer.
 const ANSWER: Duration = Duration::from_secs(10);
@@ -48,11 +49,26 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
             visits.push((shard, endpoint, tokio::spawn(ask(endpoint.clone()))));
         }
     }
+    let mut witness = None;
     for (shard, endpoint, asking) in visits {
         let answer = asking.await.expect("asking does not panic");
-        found.push(match answer {
+        let finding = match answer {
             Ok(info) => judge(network, shard, endpoint, &info),
             Err(why) => Finding::warn(name(shard), why),
+        };
+        if finding.verdict == Verdict::Ok && shard != ShardId::BEACON {
+            witness.get_or_insert(endpoint);
+        }
+        found.push(finding);
+    }
+    if let Some(endpoint) = witness.filter(|_| beacon.is_some()) {
+        let asking = async { Client::connect(endpoint).await?.channels().await };
+        found.extend(match asking.await {
+            Ok(answer) => stopped(own, endpoint, &answer.channels),
+            Err(failure) => Some(Finding::warn(
+                "shards",
+                format!("whether this shard is stopped is not known: {failure}"),
+            )),
         });
     }
     let is_named = |shard: &ShardId| config.shards.iter().any(|entry| entry.shard == shard.0);
@@ -111,13 +127,33 @@ fn judge(network: &Network, shard: ShardId, endpoint: &str, info: &ServiceInfo) 
     )
 }
 
+/// Warns if another shard takes nothing of this one. That is no fault of the validator's: a lost shard needs it to start.
+fn stopped(own: ShardId, endpoint: &str, theirs: &[Channel]) -> Option<Finding> {
+    theirs.iter().find(|it| it.stopped && it.shard == own.0)?;
+    let says = format!(
+        "{endpoint} says that the beacon has stopped this shard, so nothing that it pays arrives: `quorate validator list` says why"
+    );
+    Some(Finding::warn(name(own), says))
+}
+
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
     use quorate_types::{Epoch, NetworkShard, ThresholdKey};
 
-    use super::super::finding::Verdict;
     use super::*;
+
+    #[test]
+    fn it_warns_when_its_own_shard_is_stopped() {
+        let of = |shard, stopped| Channel {
+            shard,
+            stopped,
+            ..Channel::default()
+        };
+        let theirs = [of(1, false), of(2, true)];
+        let verdict = |own| stopped(ShardId(own), "http://a:1", &theirs).map(|it| it.verdict);
+        assert_eq!([verdict(1), verdict(2)], [None, Some(Verdict::Warn)]);
+    }
 
     #[test]
     fn an_endpoint_of_another_shard_is_named() {
