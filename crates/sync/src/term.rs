@@ -1,7 +1,5 @@
 //! Which committee sits now, for whoever knows only the chain's genesis.
 
-use std::cmp::Ordering;
-
 use quorate_crypto::GroupKey;
 use quorate_ledger::Snapshot;
 use quorate_ledger::duties::epochs::vouched;
@@ -119,12 +117,14 @@ impl Term {
         if known.vouched.is_none() || self.committee.epoch() <= known.committee.epoch() {
             return Ok(());
         }
-        let signed_in = self.certificate.header.epoch;
-        let may_sign = match signed_in.cmp(&known.certificate.header.epoch) {
-            Ordering::Less => false,
-            // The committee that is known was lost before it began.
-            Ordering::Equal => self.vouched_before.is_some() == known.vouched_before.is_some(),
-            Ordering::Greater => self.vouched_before.is_some(),
+        let (header, last) = (&self.certificate.header, &known.certificate.header);
+        let may_sign = if header.epoch >= known.committee.epoch() {
+            self.vouched_before.is_some()
+        } else {
+            // The committee that is known was lost before the beacon had seen it begin.
+            header.epoch == last.epoch
+                && self.vouched_before.is_some() == known.vouched_before.is_some()
+                && (header == last || header.height < last.height)
         };
         let is_fresh = may_sign && self.vouched.is_some();
         is_fresh.then_some(()).ok_or(TermError::OldKey)

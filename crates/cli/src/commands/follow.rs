@@ -125,7 +125,7 @@ impl Destination {
         // Its message is among those that are there from that height on, sent or waiting for room.
         let messages = until(end, async || {
             let (channel, at) = channel(source, shard).await?;
-            self.require(Some(at) >= height)?;
+            require_height(source, at, height.unwrap_or_default())?;
             let sent = channel
                 .sent
                 .ok_or_else(|| source.incomplete("number of messages"))?;
@@ -134,31 +134,14 @@ impl Destination {
         let messages = messages.await?;
         until(end, async || {
             let (channel, at) = channel(&self.client, own).await?;
-            if channel.stopped && channel.consumed() < messages {
-                let error = anyhow!(
-                    "shard {shard} takes nothing of shard {own}, which the beacon has stopped: `quorate validator list` says why"
-                );
-                return Err(Failure::new(Kind::Incomplete, error));
+            if channel.consumed() < messages {
+                return Err(not_carried(&channel, shard));
             }
-            self.require(channel.consumed() >= messages)?;
             let arrived = self.account().await?;
-            self.require(arrived.height >= at)?;
+            require_height(&self.client, arrived.height, at)?;
             Ok(arrived)
         })
         .await
-    }
-
-    /// Fails unless a validator has come far enough. One that has started again may show less than it did.
-    fn require(&self, is_there: bool) -> Result<(), Failure> {
-        if is_there {
-            return Ok(());
-        }
-        let error = anyhow!(
-            "nobody has carried it to shard {} yet: `quorate shard status` says whether that goes on, and \
-             `quorate doctor` whether its validators reach this shard",
-            self.shard
-        );
-        Err(Failure::new(Kind::Incomplete, error))
     }
 
     /// The account that is paid, as it is now.
@@ -190,6 +173,33 @@ impl Destination {
             trusted: self.trust.source.clone(),
         })
     }
+}
+
+/// Why a payment has not come through this channel of a shard's.
+fn not_carried(channel: &Channel, shard: ShardId) -> Failure {
+    let error = if channel.stopped {
+        anyhow!(
+            "shard {shard} takes nothing of shard {}, which the beacon has stopped: `quorate validator list` says why",
+            channel.shard
+        )
+    } else {
+        anyhow!(
+            "nobody has carried it to shard {shard} yet: `quorate shard status` says whether that goes on, and \
+             `quorate doctor` whether its validators reach this shard"
+        )
+    };
+    Failure::new(Kind::Incomplete, error)
+}
+
+/// A validator that has started again may show less than it did.
+fn require_height(client: &Client, found: u64, least: u64) -> Result<(), Failure> {
+    if found >= least {
+        return Ok(());
+    }
+    let endpoint = client.endpoint();
+    let error =
+        anyhow!("{endpoint} is back at height {found}, from {least}: ask another validator");
+    Err(Failure::new(Kind::Endpoint, error))
 }
 
 /// Asks until there is an answer, or the time is up. Validators start again whenever a committee turns.

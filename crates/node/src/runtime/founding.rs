@@ -285,10 +285,9 @@ impl Shared {
             height: last,
             round: certificate.header.leader_round,
         });
-        let state = self.archive.latest_snapshot();
         let term = Term {
             committee,
-            vouched_before: vouched(&state, certificate.header.epoch),
+            vouched_before: self.vouched(certificate.header.epoch),
             vouched: Some(record.clone()),
             certificate,
         };

@@ -16,8 +16,8 @@ use crate::support::genesis;
 
 const SHARD: ShardId = ShardId(1);
 const START: TermStart = TermStart {
-    height: Height(1),
-    round: Round(1),
+    height: Height(5),
+    round: Round(5),
 };
 
 /// The key that the committee of an epoch is said to have.
@@ -50,7 +50,7 @@ struct Shard {
 
 impl Shard {
     fn new(rules: RulesNumber) -> Self {
-        let beacon = Chain::new(1);
+        let beacon = Chain::new(6);
         let facts = |group_key| NetworkShard {
             epoch: Epoch(0),
             group_key,
@@ -94,7 +94,7 @@ impl Shard {
                 committee: committee.hash(),
                 group_key,
                 quorum: committee.quorum(),
-                first: START.height.next(),
+                first: start.height.next(),
             }],
         };
         let naming = self.beacon.certify(Header {
@@ -108,23 +108,27 @@ impl Shard {
 
     /// One committee hands over to another.
     fn turn(&self, from: Key, to: Key) -> Term {
-        self.term(from, to, TermStart::default())
+        self.term(from, to, START, TermStart::default())
     }
 
     /// One committee is lost, and the beacon says where another goes on.
-    fn loss(&self, from: Key, to: Key) -> Term {
-        self.term(from, to, START)
+    fn loss(&self, from: Key, to: Key, at: u64) -> Term {
+        let start = TermStart {
+            height: Height(at),
+            round: Round(at),
+        };
+        self.term(from, to, start, start)
     }
 
-    fn term(&self, from: Key, to: Key, recorded: TermStart) -> Term {
+    fn term(&self, from: Key, to: Key, start: TermStart, recorded: TermStart) -> Term {
         let (committee, vouched) = self.committee(to, recorded);
-        let committee = committee.starting(START);
+        let committee = committee.starting(start);
         let header = Header {
             chain: committee.chain(),
             shard: SHARD,
             epoch: from.epoch(),
             next_committee: committee.hash(),
-            ..self.beacon.record(1).header
+            ..self.beacon.record(start.height.0).header
         };
         let signature = from.secret().sign_share(&header.hash().signing_bytes());
         Term {
@@ -167,6 +171,11 @@ fn in_an_upgraded_shard_who_knows_a_fresh_key_goes_back_to_none_before_it() {
     let handed_on = shard.turn(First(0), First(1));
     let first_fresh = shard.turn(First(1), Fresh(2));
     let later = shard.turn(Fresh(3), Fresh(4));
+    let refounded = shard.loss(Fresh(2), Fresh(4), 5);
+    let never_began = Term {
+        certificate: later.certificate.clone(),
+        ..shard.loss(Fresh(3), Fresh(6), 5)
+    };
     let old = Err(TermError::OldKey);
     let cases = [
         (&handed_on, shard.turn(First(1), First(2)), Ok(())),
@@ -177,12 +186,16 @@ fn in_an_upgraded_shard_who_knows_a_fresh_key_goes_back_to_none_before_it() {
         (&first_fresh, shard.turn(First(2), Fresh(3)), old),
         // Who is behind does not lie.
         (&later, handed_on.clone(), Ok(())),
+        (&later, shard.loss(Fresh(4), Fresh(6), 6), Ok(())),
         // A committee may be lost before it has begun.
-        (&first_fresh, shard.loss(First(1), Fresh(3)), Ok(())),
-        (&later, shard.loss(Fresh(3), Fresh(6)), Ok(())),
-        (&later, shard.loss(Fresh(4), Fresh(6)), Ok(())),
-        (&later, shard.loss(Fresh(2), Fresh(6)), old),
-        (&later, shard.loss(First(3), Fresh(6)), old),
+        (&later, never_began, Ok(())),
+        (&first_fresh, shard.loss(First(1), Fresh(3), 4), Ok(())),
+        (&later, shard.loss(Fresh(3), Fresh(6), 4), Ok(())),
+        (&later, shard.loss(Fresh(3), Fresh(6), 5), old),
+        (&later, shard.loss(Fresh(3), Fresh(6), 6), old),
+        (&later, shard.loss(Fresh(2), Fresh(6), 4), old),
+        (&later, shard.loss(First(3), Fresh(6), 4), old),
+        (&refounded, shard.loss(Fresh(3), Fresh(6), 6), old),
     ];
     for (case, (known, told, verdict)) in cases.into_iter().enumerate() {
         assert_eq!(told.verify(&root), Ok(()), "case {case}");
@@ -195,7 +208,7 @@ fn in_an_upgraded_shard_who_knows_a_fresh_key_goes_back_to_none_before_it() {
 fn a_turn_by_hand_does_not_pass_for_a_loss() {
     let shard = Shard::new(RulesNumber::FIRST);
     let verdict = shard
-        .loss(First(0), Recorded(1))
+        .loss(First(0), Recorded(1), 5)
         .verify(&Root::of(&shard.genesis));
     assert_eq!(verdict, Err(TermError::NotVouched));
 }

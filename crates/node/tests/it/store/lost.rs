@@ -92,6 +92,10 @@ impl Loss {
 
     /// What the beacon says: the members of `heirs` go on above this header, with the fresh key.
     fn word(&self, last: &Header, heirs: &Committee) -> Word {
+        self.word_for(EPOCH, last, heirs)
+    }
+
+    fn word_for(&self, epoch: Epoch, last: &Header, heirs: &Committee) -> Word {
         let (genesis, fresh) = (&self.shard.genesis, &self.fresh.genesis);
         let members = heirs.genesis.members.iter().zip(&fresh.members);
         let members = members.map(|(old, new)| Member {
@@ -100,14 +104,14 @@ impl Loss {
         });
         let (chain, members) = (genesis.chain_id(), members.collect());
         let committee =
-            quorate_types::Committee::new(chain, SHARD, EPOCH, None, fresh.group_key, members);
+            quorate_types::Committee::new(chain, SHARD, epoch, None, fresh.group_key, members);
         let committee = committee.unwrap().starting(TermStart {
             height: last.height,
             round: last.leader_round,
         });
         let record = EpochRecord {
             chain: genesis.network.as_ref().unwrap().id(),
-            epoch: EPOCH,
+            epoch,
             origin: EpochOrigin {
                 height: last.height,
                 seed: Hash32([1; 32]),
@@ -115,7 +119,7 @@ impl Loss {
             },
             shards: vec![ShardKey {
                 shard: SHARD,
-                epoch: EPOCH,
+                epoch,
                 committee: committee.hash(),
                 group_key: fresh.group_key,
                 quorum: committee.quorum(),
@@ -429,7 +433,22 @@ async fn who_runs_gives_way_to_the_beacons_word_and_to_no_other() {
     assert_eq!(term.certificate.header, last);
     let seats = loss.go_on(&term, place.path()).await;
     until_settled(&seats, 1).await;
+    until("the term has a certificate", || async {
+        seats[0].certified().await > last.height.0
+    })
+    .await;
+    let last = seats[0].header(last.height.0 + 1).await;
     stop_all(seats).await;
+
+    // Lost again before a record is ordered: nothing in the state vouches for the key.
+    let beacon = Beacon::saying(loss.word_for(Epoch(EPOCH.0 + 1), &last, &loss.shard));
+    let config = loss.shard.lone_config(0, place.path().join("0"));
+    let secrets = Secrets {
+        share: loss.fresh.secrets(0).share,
+        ..loss.shard.secrets(0)
+    };
+    let node = Node::start(beacon.known_to(config), secrets).await;
+    ended(Seat::new(node.unwrap())).await;
 }
 
 /// It has a successor in mind, which will never sit.
