@@ -87,7 +87,10 @@ impl Term {
             });
         }
         if self.is_refounded() {
-            return self.require_last(root);
+            return match root.is_stated() {
+                true => Ok(()),
+                false => self.require_signed(root),
+            };
         }
         if let Some(vouched) = &self.vouched {
             // A record comes before the term, and does not know where that begins.
@@ -108,7 +111,7 @@ impl Term {
         self.require_signed(root)
     }
 
-    /// As [`Term::verify`], for who knows a term already: a later one cannot go back to a key that had ended by then (SH8).
+    /// As [`Term::verify`], for who knows a term already: a later one cannot go back to the first key, which needs nobody's word (SH8).
     ///
     /// # Errors
     /// [`TermError`].
@@ -117,43 +120,21 @@ impl Term {
         if known.vouched.is_none() || self.committee.epoch() <= known.committee.epoch() {
             return Ok(());
         }
-        let (header, last) = (&self.certificate.header, &known.certificate.header);
-        let may_sign = if header.epoch >= known.committee.epoch() {
-            self.vouched_before.is_some()
-        } else {
-            // The committee that is known was lost before the beacon had seen it begin.
-            header.epoch == last.epoch
-                && self.vouched_before.is_some() == known.vouched_before.is_some()
-                && (header == last || header.height < last.height)
-        };
+        // The first committee with a fresh key may be lost before it has begun.
+        let is_early = self.certificate.header.epoch < known.committee.epoch();
+        let may_sign =
+            self.vouched_before.is_some() || (is_early && known.vouched_before.is_none());
         let is_fresh = may_sign && self.vouched.is_some();
         is_fresh.then_some(()).ok_or(TermError::OldKey)
     }
 
-    /// Whether the committee before was lost, and the beacon alone names this one: its record says where the term begins.
+    /// Whether the committee before was lost, and the beacon alone names this one: its record says after which header the term begins.
     #[must_use]
     pub fn is_refounded(&self) -> bool {
-        let (committee, vouched) = (&self.committee, self.vouched.as_ref());
-        let begins = committee.start() != TermStart::default();
-        begins && vouched.is_some_and(|it| it.key.key.committee == committee.hash())
-    }
-
-    /// Requires that the certificate is the one that such a term begins after.
-    fn require_last(&self, root: &Root) -> Result<(), TermError> {
-        let header = &self.certificate.header;
-        let last = TermStart {
-            height: header.height,
-            round: header.leader_round,
-        };
-        if self.committee.start() != last || header.epoch >= self.committee.epoch() {
-            return Err(TermError::NotNamed {
-                height: header.height,
-            });
-        }
-        match root.is_stated() {
-            true => Ok(()),
-            false => self.require_signed(root),
-        }
+        let named = self.committee.hash_after(&self.certificate.header.hash());
+        self.vouched
+            .as_ref()
+            .is_some_and(|it| it.key.key.committee == named)
     }
 
     fn require_signed(&self, root: &Root) -> Result<(), TermError> {

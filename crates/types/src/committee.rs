@@ -8,7 +8,7 @@ use crate::codec::{CodecError, Decode, Encode, Reader, codec_struct, encode_list
 use crate::domain::DomainTag;
 use crate::hash::Sha256;
 use crate::ids::{
-    ChainId, CommitteeHash, Epoch, Height, IdentityKey, Round, ShardId, ThresholdKey,
+    ChainId, CommitteeHash, Epoch, HeaderHash, Height, IdentityKey, Round, ShardId, ThresholdKey,
     ValidatorIndex,
 };
 use crate::limits::{COMMITTEE_MAX, COMMITTEE_MIN};
@@ -225,6 +225,13 @@ impl Committee {
                 .chain(self.to_bytes())
                 .finish(),
         )
+    }
+
+    /// What a record names it by where it goes on in a lost shard: that covers the `last` header which counts, and so the state.
+    #[must_use]
+    pub fn hash_after(&self, last: &HeaderHash) -> CommitteeHash {
+        let hash = Sha256::new(DomainTag::Committee).chain(self.to_bytes());
+        CommitteeHash(hash.chain(last.0).finish())
     }
 }
 

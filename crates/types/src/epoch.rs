@@ -31,7 +31,7 @@ pub struct ShardKey {
     pub shard: ShardId,
     /// The epoch in which this committee's term began; headers that it certifies name it.
     pub epoch: Epoch,
-    /// Hash of the committee.
+    /// Hash of the committee; after a loss, with the header that it goes on from (SH20).
     pub committee: CommitteeHash,
     /// What the shard's certificates verify under.
     pub group_key: ThresholdKey,

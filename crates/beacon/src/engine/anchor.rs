@@ -3,9 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use quorate_types::{
-    Certificate, Committee, Epoch, EpochRecordHash, HeaderHash, Height, ShardId, TermStart,
-};
+use quorate_types::{Certificate, Epoch, EpochRecordHash, HeaderHash, Height, ShardId, TermStart};
 
 use super::Beacon;
 use super::effect::Effect;
@@ -64,7 +62,8 @@ impl Beacon {
             return Err(BeaconError::OtherSuccessor { shard, found });
         };
         let last = (header.height, anchor.hash);
-        self.go_over(committee, drawn, last, anchor, effects);
+        let term = Term::new(committee, header.height.next());
+        self.go_over(term, drawn, last, anchor, effects);
         self.issue_if_all_turned(effects);
         Ok(())
     }
@@ -73,14 +72,13 @@ impl Beacon {
     /// where it ended with this header if that is known.
     pub(super) fn go_over(
         &mut self,
-        committee: Committee,
+        term: Term,
         drawn: Epoch,
         (last, header): (Height, Option<HeaderHash>),
         anchor: Anchor,
         effects: &mut Vec<Effect>,
     ) {
-        let (shard, size) = (committee.shard(), committee.size());
-        let term = Term::new(committee, last.next());
+        let (shard, size) = (term.key.shard, term.committee.size());
         effects.push(Effect::HandedOver {
             shard,
             last,

@@ -269,13 +269,14 @@ impl Beacon {
     pub(super) fn refound(&mut self, effects: &mut Vec<Effect>) {
         let next = self.next_epoch();
         for shard in (1..=self.state.parameters.shards).map(ShardId) {
-            let Some((committee, start, drawn)) = self.heir(shard) else {
+            let Some((term, drawn)) = self.heir(shard) else {
                 continue;
             };
             self.resume_draws(shard);
             let seats = self.seats(shard);
-            let shortfall = seats
-                .and_then(|seats| Shortfall::of(committee.members().len(), seats.members.len()));
+            let shortfall = seats.and_then(|seats| {
+                Shortfall::of(term.committee.members().len(), seats.members.len())
+            });
             let state = self.shard_mut(shard);
             state.shortfall = shortfall;
             let anchor = Anchor {
@@ -286,7 +287,7 @@ impl Beacon {
             let last = state.stopped.as_ref().and_then(|stopped| stopped.last);
             let never_began = last.is_some_and(|last| last.epoch != state.term.key.epoch);
             let before = state.ended.take().filter(|_| never_began);
-            self.go_over(committee, drawn, (start.height, None), anchor, effects);
+            self.go_over(term, drawn, (anchor.height, None), anchor, effects);
             if let (Some(ended), Some(before)) = (&mut self.shard_mut(shard).ended, before) {
                 (ended.term, ended.forked) = (before.term, before.forked);
             }
@@ -294,7 +295,7 @@ impl Beacon {
     }
 
     /// Who goes on in a shard that is lost, and where, if all is known that must be.
-    fn heir(&self, shard: ShardId) -> Option<(Committee, TermStart, Epoch)> {
+    fn heir(&self, shard: ShardId) -> Option<(Term, Epoch)> {
         let state = self.shard(shard).ok()?;
         // Of two histories somebody may have either.
         let stopped = state.stopped.as_ref();
@@ -308,9 +309,13 @@ impl Beacon {
         let have_all = have_all || self.is_mutant(Mutation::RefoundEarly);
         let used = stopped.answers.values().max().copied().unwrap_or_default();
         let can_go_on = has_waited && have_all && used <= last.start.height;
+        // What was shown last is anchored.
+        let header = state.anchor.hash?;
         can_go_on.then(|| {
             let committee = next.committee.clone().starting(last.start);
-            (committee, last.start, next.drawn)
+            let mut term = Term::new(committee, last.start.height.next());
+            term.key.committee = term.committee.hash_after(&header);
+            (term, next.drawn)
         })
     }
 

@@ -14,7 +14,7 @@ use super::error::BeaconError;
 use super::operation::{Seated, Succession};
 use super::seats::DrawnSeats;
 use super::start::check_committee;
-use super::state::{Anchor, Shard, Successor};
+use super::state::{Anchor, Shard, Successor, Term};
 #[cfg(test)]
 use crate::tests::Mutation;
 
@@ -129,7 +129,8 @@ impl Beacon {
             let anchor = state.anchor;
             if let Some(Successor { committee, drawn }) = state.successor.take() {
                 // Where the term ends is the shard's to say. Above what is anchored nothing counts here that its key certifies.
-                self.go_over(committee, drawn, (anchor.height, None), anchor, effects);
+                let term = Term::new(committee, anchor.height.next());
+                self.go_over(term, drawn, (anchor.height, None), anchor, effects);
             }
         }
     }

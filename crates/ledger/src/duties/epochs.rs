@@ -100,7 +100,8 @@ impl Duties<'_> {
         self.write(piece::RECORD, record);
         let term = piece::term(key.epoch);
         let is_fresh = key.group_key != *rules.group_key();
-        if is_fresh && key.committee == self.sitting.hash() && self.piece(term).is_none() {
+        let sits = (key.epoch, &key.group_key) == (self.sitting.epoch(), self.sitting.group_key());
+        if is_fresh && sits && self.piece(term).is_none() {
             // Nobody but the beacon has named those who go on in a lost shard.
             self.write(term, record);
         }

@@ -234,7 +234,10 @@ fn a_lost_shards_next_committee_gets_its_key_on_the_beacons_log() {
         round: last.header.leader_round,
     };
     assert_eq!((key.epoch, key.first), (Epoch(1), Height(10)));
-    assert_eq!(key.committee, next.starting(start).hash());
+    assert_eq!(
+        key.committee,
+        next.starting(start).hash_after(&last.header.hash())
+    );
 }
 
 #[test]

@@ -313,8 +313,9 @@ impl Chain {
             height: head.height,
             round: head.leader_round,
         };
+        let last = head.hash();
         let is_named = |(founders, _): &mut (Committee, GroupSecret)| {
-            founders.clone().starting(start).hash() == vouched.key.key.committee
+            founders.clone().starting(start).hash_after(&last) == vouched.key.key.committee
         };
         let Some((founders, secret)) = self.founders.take_if(is_named) else {
             return false;

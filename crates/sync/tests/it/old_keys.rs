@@ -6,9 +6,9 @@ use quorate_crypto::ShareSecret;
 use quorate_crypto::dealer::deal;
 use quorate_sync::{Root, Term, TermError};
 use quorate_types::{
-    Certificate, Committee, Epoch, EpochOrigin, EpochProof, EpochRecord, EpochRecordHash, Genesis,
-    Hash32, Header, Height, Network, NetworkShard, Round, RulesNumber, ShardId, ShardKey,
-    TermStart,
+    Certificate, Committee, CommitteeHash, Epoch, EpochOrigin, EpochProof, EpochRecord,
+    EpochRecordHash, Genesis, Hash32, Header, Height, Network, NetworkShard, Round, RulesNumber,
+    ShardId, ShardKey, TermStart,
 };
 
 use crate::points::Chain;
@@ -50,7 +50,7 @@ struct Shard {
 
 impl Shard {
     fn new(rules: RulesNumber) -> Self {
-        let beacon = Chain::new(6);
+        let beacon = Chain::new(START.height.0);
         let facts = |group_key| NetworkShard {
             epoch: Epoch(0),
             group_key,
@@ -74,12 +74,16 @@ impl Shard {
         Self { genesis, beacon }
     }
 
-    /// A committee, and the beacon's word for it.
-    fn committee(&self, key: Key, start: TermStart) -> (Committee, Option<EpochProof>) {
+    /// A committee, as if its term were the first.
+    fn committee(&self, key: Key) -> Committee {
         let (epoch, group_key) = (key.epoch(), key.secret().public_key());
         let (chain, members) = (self.genesis.chain_id(), self.beacon.committee.members());
-        let committee = Committee::new(chain, SHARD, epoch, None, group_key, members.to_vec());
-        let committee = committee.unwrap().starting(start);
+        Committee::new(chain, SHARD, epoch, None, group_key, members.to_vec()).unwrap()
+    }
+
+    /// The beacon's word for the key of the committee that it names so.
+    fn word(&self, key: Key, committee: CommitteeHash) -> Option<EpochProof> {
+        let (epoch, group_key) = (key.epoch(), key.secret().public_key());
         let record = EpochRecord {
             chain: self.genesis.network.as_ref().unwrap().id(),
             epoch,
@@ -91,10 +95,10 @@ impl Shard {
             shards: vec![ShardKey {
                 shard: SHARD,
                 epoch,
-                committee: committee.hash(),
+                committee,
                 group_key,
-                quorum: committee.quorum(),
-                first: start.height.next(),
+                quorum: 3,
+                first: START.height.next(),
             }],
         };
         let naming = self.beacon.certify(Header {
@@ -103,39 +107,35 @@ impl Shard {
             ..self.beacon.record(1).header
         });
         let word = EpochProof::new(&record, &naming, SHARD).unwrap();
-        (committee, (!matches!(key, First(_))).then_some(word))
+        (!matches!(key, First(_))).then_some(word)
+    }
+
+    /// One committee is lost, and the beacon says where another goes on.
+    fn loss(&self, from: Key, to: Key) -> Term {
+        let term = self.turn(from, to);
+        let named = term.committee.hash_after(&term.certificate.header.hash());
+        Term {
+            vouched: self.word(to, named),
+            ..term
+        }
     }
 
     /// One committee hands over to another.
     fn turn(&self, from: Key, to: Key) -> Term {
-        self.term(from, to, START, TermStart::default())
-    }
-
-    /// One committee is lost, and the beacon says where another goes on.
-    fn loss(&self, from: Key, to: Key, at: u64) -> Term {
-        let start = TermStart {
-            height: Height(at),
-            round: Round(at),
-        };
-        self.term(from, to, start, start)
-    }
-
-    fn term(&self, from: Key, to: Key, start: TermStart, recorded: TermStart) -> Term {
-        let (committee, vouched) = self.committee(to, recorded);
-        let committee = committee.starting(start);
+        let committee = self.committee(to).starting(START);
         let header = Header {
             chain: committee.chain(),
             shard: SHARD,
             epoch: from.epoch(),
             next_committee: committee.hash(),
-            ..self.beacon.record(start.height.0).header
+            ..self.beacon.record(START.height.0).header
         };
         let signature = from.secret().sign_share(&header.hash().signing_bytes());
         Term {
             committee,
             certificate: Certificate { header, signature },
-            vouched,
-            vouched_before: self.committee(from, TermStart::default()).1,
+            vouched: self.word(to, self.committee(to).hash()),
+            vouched_before: self.word(from, self.committee(from).hash()),
         }
     }
 }
@@ -171,11 +171,6 @@ fn in_an_upgraded_shard_who_knows_a_fresh_key_goes_back_to_none_before_it() {
     let handed_on = shard.turn(First(0), First(1));
     let first_fresh = shard.turn(First(1), Fresh(2));
     let later = shard.turn(Fresh(3), Fresh(4));
-    let refounded = shard.loss(Fresh(2), Fresh(4), 5);
-    let never_began = Term {
-        certificate: later.certificate.clone(),
-        ..shard.loss(Fresh(3), Fresh(6), 5)
-    };
     let old = Err(TermError::OldKey);
     let cases = [
         (&handed_on, shard.turn(First(1), First(2)), Ok(())),
@@ -186,16 +181,11 @@ fn in_an_upgraded_shard_who_knows_a_fresh_key_goes_back_to_none_before_it() {
         (&first_fresh, shard.turn(First(2), Fresh(3)), old),
         // Who is behind does not lie.
         (&later, handed_on.clone(), Ok(())),
-        (&later, shard.loss(Fresh(4), Fresh(6), 6), Ok(())),
+        (&later, shard.loss(Fresh(4), Fresh(6)), Ok(())),
         // A committee may be lost before it has begun.
-        (&later, never_began, Ok(())),
-        (&first_fresh, shard.loss(First(1), Fresh(3), 4), Ok(())),
-        (&later, shard.loss(Fresh(3), Fresh(6), 4), Ok(())),
-        (&later, shard.loss(Fresh(3), Fresh(6), 5), old),
-        (&later, shard.loss(Fresh(3), Fresh(6), 6), old),
-        (&later, shard.loss(Fresh(2), Fresh(6), 4), old),
-        (&later, shard.loss(First(3), Fresh(6), 4), old),
-        (&refounded, shard.loss(Fresh(3), Fresh(6), 6), old),
+        (&first_fresh, shard.loss(First(1), Fresh(3)), Ok(())),
+        (&later, shard.loss(Fresh(3), Fresh(6)), Ok(())),
+        (&later, shard.loss(First(3), Fresh(6)), old),
     ];
     for (case, (known, told, verdict)) in cases.into_iter().enumerate() {
         assert_eq!(told.verify(&root), Ok(()), "case {case}");
@@ -203,12 +193,32 @@ fn in_an_upgraded_shard_who_knows_a_fresh_key_goes_back_to_none_before_it() {
     }
 }
 
-/// Anybody has the record, and whoever took it for a fresh key's would refuse the next turn by hand.
+/// Those who go on may all be new, and have the state from one member.
 #[test]
-fn a_turn_by_hand_does_not_pass_for_a_loss() {
+fn no_key_chooses_the_state_that_a_lost_shard_goes_on_from() {
+    let shard = Shard::new(RulesNumber::NEWEST);
+    let root = Root::of(&shard.genesis);
+    let good = shard.loss(Fresh(3), Fresh(4));
+    assert_eq!(good.verify(&root), Ok(()));
+    for key in [First(0), Fresh(1), Fresh(3)] {
+        let mut lie = Term {
+            vouched: good.vouched.clone(),
+            ..shard.turn(key, Fresh(4))
+        };
+        let Certificate { header, signature } = &mut lie.certificate;
+        header.state_root.0[0] ^= 1;
+        *signature = key.secret().sign_share(&header.hash().signing_bytes());
+        assert_eq!(lie.verify(&root), Err(TermError::NotVouched), "{key:?}");
+    }
+}
+
+/// Anybody has such a record, and whoever took it for a fresh key's would refuse what the first key has truly signed.
+#[test]
+fn a_record_does_not_make_the_first_key_a_fresh_one() {
     let shard = Shard::new(RulesNumber::FIRST);
     let verdict = shard
-        .loss(First(0), Recorded(1), 5)
+        .turn(Recorded(1), Fresh(2))
         .verify(&Root::of(&shard.genesis));
-    assert_eq!(verdict, Err(TermError::NotVouched));
+    let height = START.height;
+    assert_eq!(verdict, Err(TermError::Signature { height }));
 }

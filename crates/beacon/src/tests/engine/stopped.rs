@@ -155,6 +155,7 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     turn(&mut walk, 6);
     assert_eq!(walk.beacon.committee(SHARD), Some(&sitting));
     let survivor = naming(&sitting, 6, first_record());
+    let last = survivor.header.hash();
     walk.take(anchor(survivor));
     assert_ne!(old, walk.beacon.record().hash());
     // Whoever can still be reached has an epoch to come back.
@@ -171,7 +172,7 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     let key = walk.beacon.record().shards[0];
     assert_eq!(
         (key.committee, key.first, key.epoch),
-        (begun.hash(), Height(7), Epoch(1))
+        (begun.hash_after(&last), Height(7), Epoch(1))
     );
     assert_eq!(walk.beacon.record().require_follows(&before), Ok(()));
     assert_eq!(walk.beacon.stopped(SHARD), None);

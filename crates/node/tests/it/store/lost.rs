@@ -120,7 +120,7 @@ impl Loss {
             shards: vec![ShardKey {
                 shard: SHARD,
                 epoch,
-                committee: committee.hash(),
+                committee: committee.hash_after(&last.hash()),
                 group_key: fresh.group_key,
                 quorum: committee.quorum(),
                 first: last.height.next(),

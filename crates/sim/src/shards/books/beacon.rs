@@ -3,8 +3,8 @@
 
 use quorate_beacon::{Beacon, Operation};
 use quorate_types::{
-    Committee, CommitteeHash, Epoch, EpochRecord, EpochRecordHash, Genesis, Header, Height,
-    IdentityKey, Round, ShardId, ShardKey, SortedMap, SortedSet, TermStart,
+    Committee, CommitteeHash, Epoch, EpochRecord, EpochRecordHash, Genesis, Header, HeaderHash,
+    Height, IdentityKey, Round, ShardId, ShardKey, SortedMap, SortedSet, TermStart,
 };
 
 use crate::shards::failure::BeaconViolation;
@@ -31,7 +31,7 @@ struct Known {
     /// The newest committee that has made a key, and whether the beacon was shown that.
     made: Option<CommitteeHash>,
     next: Option<Term>,
-    anchored: Option<Height>,
+    anchored: Option<(Height, HeaderHash)>,
     /// The epoch of the newest record that it has ordered.
     ordered: Option<Epoch>,
     /// Who may go on if it is lost, as if their term were the first.
@@ -41,14 +41,14 @@ struct Known {
 impl Known {
     /// The term of those who go on above what is anchored. Rounds have the numbers of heights.
     fn refounded(&self) -> Option<Term> {
-        let last = self.anchored?;
+        let (last, header) = self.anchored?;
         let committee = self.founders.clone()?.starting(TermStart {
             height: last,
             round: Round(last.0),
         });
         Some(Term {
             epoch: committee.epoch(),
-            committee: committee.hash(),
+            committee: committee.hash_after(&header),
             first: last.next(),
         })
     }
@@ -187,7 +187,7 @@ impl BeaconBook {
             if !beacon.key(shard).is_some_and(|key| running.is(key)) {
                 return Err(BeaconViolation::Term { shard });
             }
-            let (expected, found) = (known.anchored, beacon.anchored(shard));
+            let (expected, found) = (known.anchored.map(|it| it.0), beacon.anchored(shard));
             if expected != found {
                 return Err(BeaconViolation::Anchor {
                     shard,
@@ -205,7 +205,7 @@ impl BeaconBook {
     /// The terms that the next record names.
     fn next(&self) -> Vec<Term> {
         let next = |known: &Known| {
-            let (next, last) = (known.next?, known.anchored?);
+            let (next, (last, _)) = (known.next?, known.anchored?);
             // What is anchored meanwhile is of the term before.
             Some(Term {
                 first: last.next(),
@@ -239,7 +239,7 @@ impl BeaconBook {
                 let header = &shown.certificate.header;
                 let known = self.shards.get_mut(&header.shard);
                 let known = known.ok_or(BeaconViolation::Registry)?;
-                known.anchored = known.anchored.max(Some(header.height));
+                known.anchored = known.anchored.max(Some((header.height, header.hash())));
                 known.next = Some(Term {
                     epoch: Epoch(known.running.epoch.0 + 1),
                     committee: known.made.ok_or(BeaconViolation::Taken)?,
@@ -261,7 +261,7 @@ impl BeaconBook {
     fn anchor(&mut self, header: &Header) -> Checked {
         let known = self.shards.get_mut(&header.shard);
         let known = known.ok_or(BeaconViolation::Registry)?;
-        known.anchored = known.anchored.max(Some(header.height));
+        known.anchored = known.anchored.max(Some((header.height, header.hash())));
         Ok(())
     }
 
