@@ -171,9 +171,17 @@ async fn a_payment_happens_once_though_its_validator_starts_again() {
     let keys = ["--from-key", &payer, "--passphrase-file", &passphrase];
     (0..3).for_each(|index| committee.run(index));
     committee.reach(&[0], 1).await;
-    for signal in [Signal::SIGTERM, Signal::SIGKILL] {
+    for (signal, sub) in [(Signal::SIGTERM, "1"), (Signal::SIGKILL, "2")] {
         let had = balance();
         committee.kill(2);
+        // Something else takes the last block that it can make without a quorum.
+        let other = ["tx", "create-account", "--sub", sub, "--wait", "accepted"];
+        assert!(
+            finished(&[&other[..], &keys, &at].concat())
+                .status
+                .success()
+        );
+        tokio::time::sleep(std::time::Duration::from_millis(500)).await;
         let paying = telling(&[&what[..], &keys, &at].concat(), "waiting for");
         kill(Pid::from_raw(committee.pid(0).cast_signed()), signal).unwrap();
         ended(committee.take(0)).await;
