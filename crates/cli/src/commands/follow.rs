@@ -179,7 +179,7 @@ impl Destination {
 fn not_carried(channel: &Channel, shard: ShardId) -> Failure {
     let error = if channel.stopped {
         anyhow!(
-            "shard {shard} takes nothing of shard {}, which the beacon has stopped: `quorate validator list` says why",
+            "shard {shard} takes nothing of shard {}, which the beacon has stopped: see `quorate validator list`",
             channel.shard
         )
     } else {

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::args::ShardStatusArgs;
 
-const STOPPED: &str = "stopped by the beacon (`quorate validator list` says why)";
+const STOPPED: &str = "stopped by the beacon (see `quorate validator list`)";
 
 #[derive(Serialize)]
 struct Shown {

@@ -131,7 +131,7 @@ fn judge(network: &Network, shard: ShardId, endpoint: &str, info: &ServiceInfo) 
 fn stopped(own: ShardId, endpoint: &str, theirs: &[Channel]) -> Option<Finding> {
     theirs.iter().find(|it| it.stopped && it.shard == own.0)?;
     let says = format!(
-        "{endpoint} says that the beacon has stopped this shard, so nothing that it pays arrives: `quorate validator list` says why"
+        "{endpoint} says that the beacon has stopped this shard, and for so long its payments to others wait: see `quorate validator list`"
     );
     Some(Finding::warn(name(own), says))
 }
