@@ -1,11 +1,11 @@
 //! How operators hand a chain over to its next committee: a resharing by files, and everybody's word.
 
-use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Stdio;
 
 use quorate_files::config::{Config, Peer};
 use quorate_files::keystore::{Keystore, PublicKey};
+use quorate_node::net::free_address;
 use quorate_types::IdentityKey;
 use serde_json::Value;
 
@@ -42,15 +42,13 @@ pub(crate) fn newcomer(committee: &Committee, like: usize) -> (Config, Peer) {
         &[&["keys", "new", "--out", "newcomer"][..], &CHEAP].concat(),
     );
     let mut config = Config::read(&committee.config(like)).unwrap();
-    let port = |address: SocketAddr| SocketAddr::new(address.ip(), address.port() + 40);
-    let admin = config.listen.admin.tcp().unwrap();
-    config.listen.admin = port(admin).into();
+    config.listen.admin = free_address().unwrap().into();
     for address in [
         &mut config.listen.public,
         &mut config.listen.peer,
         &mut config.listen.metrics,
     ] {
-        *address = port(*address);
+        *address = free_address().unwrap();
     }
     config.listen.http = None;
     config.identity_keystore = committee.path("newcomer/identity.json");
