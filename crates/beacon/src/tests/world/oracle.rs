@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use quorate_types::{Certificate, Committee, Epoch, Height, ShardId};
+use quorate_types::{Certificate, Committee, Epoch, Height, ShardId, TermStart};
 
 use super::super::build::*;
 use super::super::fake::{Fake, threshold_sign};
@@ -198,7 +198,15 @@ impl World {
             let key = self.beacon.key(shard).unwrap();
             if self.known_keys[at] != *key {
                 let committee = self.beacon.committee(shard).unwrap();
-                if (key.committee, key.epoch) != (committee.hash(), committee.epoch()) {
+                // Only after a loss does the beacon say where a fresh key's term begins.
+                let is_fresh = key.group_key != self.known_keys[at].group_key;
+                let name = if is_fresh && committee.start() != TermStart::default() {
+                    let last = self.shards[at].anchored.as_ref().ok_or(Violation::Record)?;
+                    committee.hash_after(&last.header.hash())
+                } else {
+                    committee.hash()
+                };
+                if (key.committee, key.epoch) != (name, committee.epoch()) {
                     return Err(Violation::Record);
                 }
                 self.known_keys[at] = *key;
