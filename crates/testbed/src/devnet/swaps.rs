@@ -17,8 +17,8 @@ use quorate_crossing::{
 };
 use quorate_crypto::IdentitySecret;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
-use quorate_rpc::{ErrorReason, reason_of};
-use quorate_types::{Body, DomainTag, Encode, Epoch, Round, ShardId, Transaction};
+use quorate_rpc::{ErrorReason, metadata_of, reason_of};
+use quorate_types::{Body, DomainTag, Encode, Epoch, RejectCode, Round, ShardId, Transaction};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
 use super::floor::Floor;
@@ -270,8 +270,8 @@ impl<'a> Swaps<'a> {
     }
 }
 
-/// Submits until it is taken, for the validator may just be going over to the next committee. `false` if the pool is full.
-/// One that `was_sent` may have arrived before.
+/// Submits until it is taken, for the validator may just be going over to the next committee. `false` if the pool is full, or the
+/// other shard stopped. One that `was_sent` may have arrived before.
 async fn give(
     client: &Client,
     request: &SubmitTransactionRequest,
@@ -282,6 +282,10 @@ async fn give(
         let Err(status) = client.submit().submit_transaction(request).await else {
             return Ok(true);
         };
+        let code = metadata_of(&status, "code").and_then(|code| code.parse().ok());
+        if code.and_then(RejectCode::from_number) == Some(RejectCode::ChannelFull) {
+            return Ok(false);
+        }
         match reason_of(&status) {
             Some(ErrorReason::PoolFull) => return Ok(false),
             // Its number is taken: by itself, if the answer was lost.
