@@ -1,5 +1,6 @@
 //! `quorate genesis`.
 
+mod beacon;
 mod market;
 
 use std::path::{Path, PathBuf};
@@ -22,6 +23,7 @@ use quorate_types::{
 };
 use serde::{Deserialize, Serialize};
 
+use self::beacon::ShownBeacon;
 pub(crate) use self::market::ShownMarket;
 use crate::args::{ChainArgs, GenesisCommand, GenesisNewArgs};
 use crate::owner::{NOBODYS, can_be_owned};
@@ -65,6 +67,8 @@ struct Shown {
     rounds: Option<ShownRounds>,
     #[serde(skip_serializing_if = "Option::is_none")]
     market: Option<ShownMarket>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    beacon: Option<ShownBeacon>,
 }
 
 /// When rounds of randomness are due.
@@ -440,6 +444,10 @@ fn show(file: PathBuf, genesis: &Genesis, json: bool) -> Result<(), Failure> {
             .collect(),
         rounds: ShownRounds::of(genesis),
         market: genesis.market.as_ref().map(ShownMarket::new),
+        beacon: genesis
+            .beacon
+            .as_ref()
+            .map(|it| ShownBeacon::new(&it.rules)),
     };
     output::print(json, &shown, |shown| {
         let mut text = output::list([
@@ -476,6 +484,7 @@ fn show(file: PathBuf, genesis: &Genesis, json: bool) -> Result<(), Failure> {
         text.push_str(&first_balances(&shown.first_balances));
         text.extend(shown.rounds.as_ref().map(ShownRounds::text));
         text.extend(shown.market.as_ref().map(ShownMarket::text));
+        text.extend(shown.beacon.as_ref().map(ShownBeacon::text));
         text
     })?;
     Ok(())

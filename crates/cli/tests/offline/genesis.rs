@@ -313,6 +313,10 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
     let files = ["shard-1.json", "shard-2.json", "--beacon", "beacon.json"];
     let bound = desk.run(&[&bind[..], &files].concat()).json();
     let beacon = desk.run(&["genesis", "show", "--json", "beacon.json"]);
+    assert_eq!(beacon.json()["beacon"]["epoch_length"], 800_000);
+    for line in ["stall epochs   3", &format!("operator       {ada}")] {
+        assert!(ran.out.contains(line), "{}", ran.out);
+    }
     let beacon_key = &beacon.json()["group_key"];
     for file in [
         "bound/shard-1.json",
