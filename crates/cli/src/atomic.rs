@@ -149,11 +149,17 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
         expiry: signed.transaction.expiry,
         had_committed,
     };
-    hand_in(&order, handing, endpoint, json).await?;
+    let handed = hand_in(&order, handing, endpoint, json).await;
     if had_committed {
         tell!("It had committed already, and does not happen a second time.");
-        return Ok(());
+        return handed.map_err(|failure| {
+            let failure = failure.with_fact("had_committed", true.into());
+            failure.context(
+                "it has committed, so do not pay again; only handing it in once more failed",
+            )
+        });
     }
+    handed?;
     let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
     let files = [genesis.as_os_str(), handing.file.as_os_str()];
     let show = shell::command(show.into_iter().chain(files));

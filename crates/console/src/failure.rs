@@ -90,6 +90,13 @@ impl Failure {
         }
     }
 
+    /// The same failure, with one thing more for `--json`.
+    #[must_use]
+    pub fn with_fact(mut self, name: &str, value: serde_json::Value) -> Self {
+        self.facts.get_or_insert_default()[name] = value;
+        self
+    }
+
     /// What `--json` prints of it, if anything: under `error`, so that no reader takes it for what it has asked for.
     pub fn json(&self) -> Option<serde_json::Value> {
         let facts = self.facts.as_ref()?;

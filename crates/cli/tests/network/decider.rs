@@ -117,6 +117,12 @@ async fn a_hold_ends_when_who_decides_is_back() {
     let again = answers("submit", &one, &swapped, &two, (0, "had committed already"));
     let again: serde_json::Value = serde_json::from_slice(&again).unwrap();
     assert_eq!(again["had_committed"], true, "{again}");
+    // Also if the validator does not take it again.
+    let more = ["--signature", &two.sign(&swapped), "--sequence", "99"];
+    let refused = one.try_atomic(&["submit", &swapped, "--from-key"], &more);
+    assert_eq!(refused.status.code(), Some(10), "{refused:?}");
+    let refused: serde_json::Value = serde_json::from_slice(&refused.stdout).unwrap();
+    assert_eq!(refused["error"]["had_committed"], true, "{refused}");
 
     // Once, and not again from whoever comes back.
     one.committee.run(DOWN);
