@@ -7,6 +7,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::shards::{Shards, given_for};
 use quorate_console::trust::unverified;
+use quorate_node::time::unix_millis;
 use quorate_rpc::crossing::v1::Channel;
 use quorate_types::ShardId;
 use serde::Serialize;
@@ -40,6 +41,8 @@ struct Certified {
     height: u64,
     epoch: u64,
     transactions: u64,
+    /// How far its time lies behind this machine's clock.
+    age_seconds: u64,
 }
 
 /// Messages from one shard to another, by the word of the validators that were asked. Each side is asked at its own height, so that numbers of a busy channel may be apart
@@ -127,6 +130,7 @@ async fn ask_one(shards: &Shards, shard: ShardId, endpoint: &str) -> Result<Answ
             height: header.height.0,
             epoch: header.epoch.0,
             transactions: header.transactions_total,
+            age_seconds: unix_millis().saturating_sub(header.timestamp_ms) / 1_000,
         },
         channels: answer.channels,
     })
@@ -181,6 +185,7 @@ impl Shown {
                 of(|certified| certified.height),
                 of(|certified| certified.epoch),
                 of(|certified| certified.transactions),
+                of(|certified| certified.age_seconds),
                 trouble.join("; "),
             ]
         });
@@ -199,6 +204,7 @@ impl Shown {
             "certified height",
             "epoch",
             "transactions",
+            "seconds old",
             "trouble",
         ];
         let shards = output::table(head, shards);

@@ -169,6 +169,8 @@ async fn money_crosses_whoever_is_killed() {
     let asked = ["--shard", &listeners[0], "--shard", &listeners[1]];
     let shown = finished(&[&status[..], &asked].concat());
     let shown: Value = serde_json::from_slice(&shown.stdout).unwrap();
+    let age = shown["shards"][0]["certified"]["age_seconds"].as_u64();
+    assert!(age.is_some_and(|age| age < 3_600), "{shown}");
     for (channel, (from, to)) in [(1, 2), (2, 1)].into_iter().enumerate() {
         let channel = &shown["channels"][channel];
         assert_eq!(

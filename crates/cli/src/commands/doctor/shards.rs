@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use quorate_console::client::Client;
+use quorate_console::failure::Failure;
 use quorate_console::output::grouped;
 use quorate_files::config::Config;
 use quorate_node::net::Authorities;
@@ -49,28 +51,22 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
             visits.push((shard, endpoint, tokio::spawn(ask(endpoint.clone()))));
         }
     }
-    let mut witness = None;
+    let mut witnesses = Vec::new();
     for (shard, endpoint, asking) in visits {
         let answer = asking.await.expect("asking does not panic");
         let finding = match answer {
             Ok(info) => judge(network, shard, endpoint, &info),
             Err(why) => Finding::warn(name(shard), why),
         };
-        if finding.verdict == Verdict::Ok && shard != ShardId::BEACON {
-            witness.get_or_insert(endpoint);
+        if finding.verdict == Verdict::Ok && shard != ShardId::BEACON && beacon.is_some() {
+            witnesses.push(async move {
+                let answer = Client::connect(endpoint).await?.channels().await?;
+                Ok(stopped(own, endpoint, &answer.channels))
+            });
         }
         found.push(finding);
     }
-    if let Some(endpoint) = witness.filter(|_| beacon.is_some()) {
-        let asking = async { Client::connect(endpoint).await?.channels().await };
-        found.extend(match asking.await {
-            Ok(answer) => stopped(own, endpoint, &answer.channels),
-            Err(failure) => Some(Finding::warn(
-                "shards",
-                format!("whether this shard is stopped is not known: {failure}"),
-            )),
-        });
-    }
+    found.extend(by_any(join_all(witnesses).await));
     let is_named = |shard: &ShardId| config.shards.iter().any(|entry| entry.shard == shard.0);
     for shard in all.into_iter().filter(|it| *it != own && !is_named(it)) {
         let says = match shard {
@@ -136,12 +132,32 @@ fn stopped(own: ShardId, endpoint: &str, theirs: &[Channel]) -> Option<Finding> 
     Some(Finding::warn(name(own), says))
 }
 
+/// That this shard is stopped, if anybody says so: others may be behind. Or that nobody has answered.
+fn by_any(answers: Vec<Result<Option<Finding>, Failure>>) -> Option<Finding> {
+    if answers.iter().any(Result::is_ok) {
+        return answers.into_iter().flatten().flatten().next();
+    }
+    let failure = answers.into_iter().find_map(Result::err)?;
+    let says = format!("whether this shard is stopped is not known: {failure}");
+    Some(Finding::warn("shards", says))
+}
+
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
     use quorate_types::{Epoch, NetworkShard, ThresholdKey};
 
     use super::*;
+
+    #[test]
+    fn one_answer_is_enough_to_know_of_a_stop() {
+        let silent = || Err(anyhow::anyhow!("silent").into());
+        let says = |answers| by_any(answers).map(|finding| finding.says);
+        let stopped = Ok(Some(Finding::warn("shard 1", "stopped")));
+        assert_eq!(says(vec![silent(), Ok(None), stopped]).unwrap(), "stopped");
+        assert_eq!(says(vec![silent(), Ok(None)]), None);
+        assert!(says(vec![silent()]).unwrap().contains("not known"));
+    }
 
     #[test]
     fn it_warns_when_its_own_shard_is_stopped() {

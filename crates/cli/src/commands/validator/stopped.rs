@@ -68,7 +68,9 @@ impl StoppedShard {
         if !self.unanswered.is_empty() {
             let shards: Vec<String> = self.unanswered.iter().map(u32::to_string).collect();
             let shards = shards.join(" ");
-            return format!("waits until these have answered how far they have used it: {shards}");
+            return format!(
+                "waits until these shards have answered how far they have used it: {shards}"
+            );
         }
         match self.has_next_key {
             true => format!(
