@@ -125,7 +125,7 @@ pub async fn vouched(
     if recorded != epoch {
         let who_is_late = match recorded < epoch {
             true => "the beacon has the next record",
-            false => "the shard has gone over",
+            false => "the shard has gone over, and with a newer export if it is from one",
         };
         let error = anyhow!(
             "the committee of shard {shard} is that of epoch {epoch}, and the beacon has recorded epoch {recorded}: try again when {who_is_late}"
