@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use quorate_crypto::IdentitySecret;
 use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_rpc::ledger::v1::GetTermRequest;
-use quorate_rpc::metadata_of;
+use quorate_rpc::rejection_of;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_types::limits::{COMMITTEE_MAX, COMMITTEE_MIN};
 use quorate_types::{
@@ -102,9 +102,8 @@ pub async fn name(
 
 /// Why a word for so many seats is refused, where it would be as long as this committee sits.
 fn hopeless(status: &Status, by: &IdentityKey, size: usize) -> Option<String> {
-    let code = metadata_of(status, "code")?.parse().ok()?;
     let sizes = usize::from(COMMITTEE_MIN)..=usize::from(COMMITTEE_MAX);
-    match RejectCode::from_number(code)? {
+    match rejection_of(status)? {
         RejectCode::NoValidator => Some(format!(
             "{by} does not sit, and only members say who sits next: --identity-keystore takes a member's identity"
         )),

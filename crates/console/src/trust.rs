@@ -66,7 +66,11 @@ impl Trust {
 
     fn from_info(info: &ServiceInfo) -> Result<Self, Failure> {
         let chain = array(&info.chain_id, "chain id").or_fail(Kind::Endpoint)?;
-        let key = array(&info.group_public_key, "group key").or_fail(Kind::Endpoint)?;
+        let key = match &info.first_group_public_key {
+            first if first.is_empty() => &info.group_public_key,
+            first => first,
+        };
+        let key = array(key, "group key").or_fail(Kind::Endpoint)?;
         let trust = Self::new(
             ChainId(chain),
             ShardId(info.shard.unwrap_or_default()),

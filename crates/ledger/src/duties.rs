@@ -7,6 +7,7 @@
 pub mod epochs;
 mod going_on;
 mod judge;
+mod losses;
 mod owed;
 pub mod record;
 #[cfg(feature = "test-utils")]
@@ -29,6 +30,7 @@ use quorate_types::{
 use self::going_on::{Looked, look, require_signed};
 pub(crate) use self::judge::Judge;
 pub use self::judge::{Case, Pieces, ceremony};
+pub use self::losses::Losses;
 pub use self::owed::{Owed, case, is_changing, look_ahead, owed, owed_to_lost, progress};
 use self::record::{
     AWAY_AFTER, Ceremony, ENROLLED_FOR, ENROLLED_MAX, Enrolled, Enrolments, Makers, Named, Seat,
@@ -489,6 +491,9 @@ impl<'a> Duties<'a> {
         self.drop_ceremony();
         self.changed.insert(piece::SUCCESSOR, None);
         self.changed.insert(piece::term(next.epoch()), None);
+        let mut losses = Losses::of(self);
+        losses.add(next);
+        self.write(piece::LOSSES, &losses);
     }
 
     /// What follows for shards where nobody sits.

@@ -20,8 +20,8 @@ use std::time::Duration;
 
 use quorate_beacon::{Answer as Answered, Operation};
 use quorate_types::{
-    Certificate, Committee, Epoch, EpochProof, Header, Height, ShardId, SignedTransaction,
-    StopProof, TransactionId,
+    Certificate, Committee, Epoch, EpochProof, Header, Height, ShardId, ShardKey,
+    SignedTransaction, StopProof, TransactionId,
 };
 use tonic::Status;
 
@@ -135,6 +135,11 @@ pub trait Home: Send + 'static {
     /// Hands in a record of the beacon's with a shard's key, if that is news. It may still come to nothing.
     fn learn(&mut self, record: EpochProof)
     -> impl Future<Output = Result<(), SubmitError>> + Send;
+
+    /// Whether this key of another shard is a fresh one, and later than any that it has ordered.
+    fn lacks(&self, _key: &ShardKey) -> bool {
+        false
+    }
 
     /// How far it has used the certificates of another shard that has stopped in this epoch.
     fn used(

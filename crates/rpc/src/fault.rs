@@ -186,6 +186,16 @@ impl Fault {
             .with("lowest_available_height", lowest)
     }
 
+    /// A subscriber has heights above the one where a lost shard went on.
+    #[must_use]
+    pub fn cursor_void(last: Height) -> Self {
+        let message = format!(
+            "the shard was lost, and what the stream told above height {last} never happened: subscribe from height {}",
+            last.next()
+        );
+        Self::new(Code::OutOfRange, ErrorReason::CursorVoid, message).with("last_height", last)
+    }
+
     /// Rounds whose blocks are no longer kept.
     #[must_use]
     pub fn round_pruned(lowest: Round) -> Self {
@@ -536,6 +546,12 @@ pub fn metadata_of(status: &Status, key: &str) -> Option<String> {
     status.get_details_error_info()?.metadata.remove(key)
 }
 
+/// The code that a status refuses a transaction with.
+#[must_use]
+pub fn rejection_of(status: &Status) -> Option<RejectCode> {
+    RejectCode::from_number(metadata_of(status, "code")?.parse().ok()?)
+}
+
 /// When a status says to try again.
 #[must_use]
 pub fn retry_after_of(status: &Status) -> Option<Duration> {
@@ -608,6 +624,7 @@ mod tests {
             assert_eq!(item.reason(), ErrorReason::TransactionRejected);
             let status = Status::from(Fault::rejected(*code));
             assert_eq!(metadata_of(&status, "code"), Some(number.to_string()));
+            assert_eq!(rejection_of(&status), Some(*code));
             assert_eq!(metadata_of(&status, "name").as_deref(), Some(code.name()));
             assert_eq!(item.grpc_code as i32, status.code() as i32);
             let precondition = status.get_error_details().precondition_failure().is_some();

@@ -142,6 +142,15 @@ impl Keys {
         }
     }
 
+    /// The same, and those of words that were verified.
+    #[must_use]
+    pub fn and<'a>(mut self, words: impl Iterator<Item = &'a EpochProof>) -> Self {
+        for key in words.map(|word| word.key.key) {
+            self.fresh.insert(key.epoch, key.group_key);
+        }
+        self
+    }
+
     /// The key that certificates of an epoch verify under.
     #[must_use]
     pub fn of_epoch(&self, epoch: Epoch) -> &ThresholdKey {

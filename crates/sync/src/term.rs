@@ -2,6 +2,7 @@
 
 use quorate_crypto::GroupKey;
 use quorate_ledger::Snapshot;
+use quorate_ledger::duties::Losses;
 use quorate_ledger::duties::epochs::vouched;
 use quorate_types::{
     Certificate, CodecError, Committee, Decode, Encode, EpochProof, Height, Reader, TermStart,
@@ -135,6 +136,21 @@ impl Term {
         self.vouched
             .as_ref()
             .is_some_and(|it| it.key.key.committee == named)
+    }
+
+    /// All losses of the shard, by a state of this term or the one that it begins with.
+    #[must_use]
+    pub fn losses(&self, state: &Snapshot) -> Losses {
+        let mut losses = Losses::of(state);
+        if self.is_refounded() {
+            losses.add(&self.committee);
+        }
+        losses
+    }
+
+    /// The beacon's words in it, the older first. After a loss the state has them only once they are ordered.
+    pub fn words(&self) -> impl Iterator<Item = &EpochProof> {
+        self.vouched_before.iter().chain(&self.vouched)
     }
 
     fn require_signed(&self, root: &Root) -> Result<(), TermError> {

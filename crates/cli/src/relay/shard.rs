@@ -11,7 +11,7 @@ use quorate_node::carrier::{Home, Outcome, Standing, Trouble};
 use quorate_rpc::crossing::v1::GetChannelsRequest;
 use quorate_rpc::ledger::v1::GetTermRequest;
 use quorate_rpc::submit::v1::SubmitTransactionRequest;
-use quorate_rpc::{ErrorReason, metadata_of, reason_of, retry_after_of};
+use quorate_rpc::{ErrorReason, reason_of, rejection_of, retry_after_of};
 use quorate_sync::Term;
 use quorate_types::{
     Certificate, Decode, Duty, Encode, Epoch, EpochProof, RejectCode, ShardId, SignedTransaction,
@@ -76,14 +76,10 @@ impl Shard {
             return Ok(());
         };
         Err(match reason_of(&status) {
-            Some(ErrorReason::TransactionRejected) => {
-                let code = metadata_of(&status, "code").and_then(|code| code.parse().ok());
-                let code = code.and_then(RejectCode::from_number);
-                SubmitError::Refused {
-                    code: code.unwrap_or(RejectCode::BadEncoding),
-                    why: status.message().to_owned(),
-                }
-            }
+            Some(ErrorReason::TransactionRejected) => SubmitError::Refused {
+                code: rejection_of(&status).unwrap_or(RejectCode::BadEncoding),
+                why: status.message().to_owned(),
+            },
             Some(ErrorReason::PoolFull) => SubmitError::PoolFull {
                 retry: retry_after_of(&status).unwrap_or(USED),
             },

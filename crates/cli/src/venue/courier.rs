@@ -14,14 +14,14 @@ use quorate_rpc::settlement::v1::{SubscribeEventsRequest, SubscribeEventsRespons
 use quorate_rpc::submit::v1::BatchSubmitTransactionsRequest;
 use quorate_rpc::submit::v1::submit_result::Result as Verdict;
 use quorate_rpc::types::v1::market_event::Event;
-use quorate_rpc::{ErrorReason, reason_of};
+use quorate_rpc::{ErrorReason, metadata_of, reason_of};
 use quorate_settlement::SignedOperation;
 use quorate_types::{Encode, Hash32, Height, Outcome, TransactionId};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval};
-use tonic::Streaming;
-use tracing::debug;
+use tonic::{Status, Streaming};
+use tracing::{debug, error};
 
 use super::desk::Input;
 use super::endpoints::{Endpoints, STALL, whole};
@@ -103,25 +103,26 @@ impl Courier {
         }
     }
 
-    /// Events from where they ended, or from now on if nobody has them any more: batches are asked for by themselves.
+    /// Events from where they ended, or from now on if that is refused, as it is with a liar's token: batches are asked for by themselves.
     async fn follow(
         &mut self,
         client: &Client,
     ) -> Result<Streaming<SubscribeEventsResponse>, Failure> {
         let mut service = SettlementServiceClient::new(client.channel());
-        let start = self.token.take().map(Start::ResumeToken);
-        let request = SubscribeEventsRequest { start };
-        let answer = match service.subscribe_events(request).await {
-            Err(status) if reason_of(&status) == Some(ErrorReason::CursorPruned) => {
-                service
-                    .subscribe_events(SubscribeEventsRequest { start: None })
-                    .await
+        if let Some(token) = self.token.clone() {
+            let start = Some(Start::ResumeToken(token));
+            match service
+                .subscribe_events(SubscribeEventsRequest { start })
+                .await
+            {
+                Ok(answer) => return Ok(answer.into_inner()),
+                Err(status) => tell_of_loss(&status),
             }
-            answer => answer,
-        };
-        Ok(answer
-            .map_err(|status| client.refused(&status))?
-            .into_inner())
+        }
+        let answer = service.subscribe_events(SubscribeEventsRequest { start: None });
+        let answer = answer.await.map_err(|status| client.refused(&status))?;
+        self.token = None;
+        Ok(answer.into_inner())
     }
 
     /// Takes note of events. Gives the batches that have ended.
@@ -194,6 +195,17 @@ impl Courier {
                 self.under_way.insert(id, Instant::now() + POLL);
             }
         }
+    }
+}
+
+/// Tells the operator if events cannot go on because some of them never happened.
+fn tell_of_loss(status: &Status) {
+    if reason_of(status) == Some(ErrorReason::CursorVoid) {
+        let last = metadata_of(status, "last_height");
+        error!(
+            height = last.and_then(|last| last.parse::<u64>().ok()),
+            "a validator says that the market was lost: trades that were reported above this height may not have happened"
+        );
     }
 }
 

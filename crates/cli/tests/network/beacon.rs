@@ -227,6 +227,10 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
         String::from_utf8_lossy(&shown.stdout).contains("the beacon vouches for the group key")
     };
     until("a fresh key", || one.committee.log(1), is_vouched).await;
+    // Whoever takes the endpoint's word verifies the first term too.
+    let first = finished(&[&show[..], &["--height", "1"]].concat());
+    let story = String::from_utf8_lossy(&first.stderr);
+    assert!(first.status.success(), "{story}");
     let of_two = root.join("shard-2/genesis.json").display().to_string();
     one.require_told_apart(1, (&of_two, 2));
 

@@ -66,7 +66,7 @@ impl Beacon {
 }
 
 impl Duties<'_> {
-    /// Takes a record that is newer than all before, or another shard's fresh key. The next committee goes on if that is what the record says.
+    /// Takes a record that is newer than all before, or has a fresh key that the state lacks. The next committee goes on if that is what the record says.
     pub(super) fn record(
         &mut self,
         record: &EpochProof,
@@ -87,7 +87,14 @@ impl Duties<'_> {
                 key.epoch <= epoch || key.group_key == group
             }
         };
-        if is_late {
+        // Nobody but the beacon names those who go on in a lost shard, and they may be lost in turn before they have ordered that.
+        let term = piece::term(key.epoch);
+        let sits = (key.epoch, &key.group_key) == (self.sitting.epoch(), self.sitting.group_key());
+        let is_lacking = is_own
+            && key.group_key != *rules.group_key()
+            && (sits || key.epoch < self.sitting.epoch())
+            && self.piece(term).is_none();
+        if is_late && !is_lacking {
             return Err(RejectCode::OtherEpoch);
         }
         once(checked)?;
@@ -97,14 +104,13 @@ impl Duties<'_> {
             self.change_peers();
             return Ok(None);
         }
-        self.write(piece::RECORD, record);
-        let term = piece::term(key.epoch);
-        let is_fresh = key.group_key != *rules.group_key();
-        let sits = (key.epoch, &key.group_key) == (self.sitting.epoch(), self.sitting.group_key());
-        if is_fresh && sits && self.piece(term).is_none() {
-            // Nobody but the beacon has named those who go on in a lost shard.
+        if is_lacking {
             self.write(term, record);
         }
+        if is_late {
+            return Ok(None);
+        }
+        self.write(piece::RECORD, record);
         Ok(self.successor(key))
     }
 

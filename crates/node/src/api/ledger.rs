@@ -332,6 +332,7 @@ pub(super) fn service_info(view: &impl LedgerView) -> ServiceInfo {
         head_height: Some(head.certified.0),
         lowest_available_height: Some(head.lowest.0),
         group_public_key: Bytes::copy_from_slice(facts.group_key.as_ref()),
+        first_group_public_key: Bytes::copy_from_slice(facts.first_key.as_ref()),
         build_version: facts.build_version.to_owned(),
         encoding_version: u32::from(Header::VERSION),
         executes: Some(facts.execution != Execution::Opaque),

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use quorate_ledger::Snapshot;
+use quorate_ledger::duties::Losses;
 use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_rpc::Fault;
 use quorate_sync::Term;
@@ -44,6 +45,10 @@ pub struct Facts {
     pub epoch: Epoch,
     /// The committee's group key.
     pub group_key: ThresholdKey,
+    /// That of the genesis.
+    pub first_key: ThresholdKey,
+    /// Where the shard went on when it was lost.
+    pub losses: Losses,
     /// What becomes of transactions.
     pub execution: Execution,
     /// The program's version.
@@ -305,6 +310,8 @@ pub(super) mod tests {
                 shard: ShardId(0),
                 epoch: Epoch(0),
                 group_key: ThresholdKey([0; 96]),
+                first_key: ThresholdKey([0; 96]),
+                losses: Default::default(),
                 execution: Execution::Opaque,
                 build_version: "",
             };

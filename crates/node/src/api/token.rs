@@ -7,7 +7,7 @@ use bytes::Bytes;
 use quorate_rpc::Fault;
 use quorate_types::{ChainId, CodecError, Decode, Encode, Epoch, Height, Reader, ShardId};
 
-use super::source::Facts;
+use super::source::{Facts, ViewError};
 
 const VERSION: u8 = 1;
 /// Length of a token with which a subscription goes on at the beginning of a height.
@@ -84,8 +84,7 @@ fn prefix(facts: &Facts, call: Paged, parameters: &Parameters) -> Vec<u8> {
     prefix
 }
 
-/// Where a subscription goes on: the next height due. The epoch is that of the event before; it serves people who look
-/// at tokens and later versions that change committees.
+/// Where a subscription goes on: the next height due. The epoch is that of a committee that had the heights below it.
 pub(super) fn resume_token(facts: &Facts, epoch: Epoch, next: Height) -> Bytes {
     let mut token = vec![VERSION];
     facts.chain.encode(&mut token);
@@ -111,11 +110,16 @@ pub(super) fn resume_within(token: &[u8], facts: &Facts) -> Result<(Height, u32)
         [] => 0,
         told => u32::from_bytes(told).map_err(|_| Fault::bad_resume_token())?,
     };
-    Ok((resume_height(whole, facts)?, told))
+    Ok((resume(whole, facts, told > 0)?, told))
 }
 
 /// The next height due after a token.
 pub(super) fn resume_height(token: &[u8], facts: &Facts) -> Result<Height, Fault> {
+    resume(token, facts, false)
+}
+
+/// The next height due, if all counts that the subscriber has: the heights below, and a part of that one if it `has_begun`.
+fn resume(token: &[u8], facts: &Facts, has_begun: bool) -> Result<Height, Fault> {
     let mut reader = Reader::new(token);
     let mut fields = || -> Result<(u8, ChainId, ShardId, Epoch, Height), CodecError> {
         let fields = (
@@ -129,10 +133,16 @@ pub(super) fn resume_height(token: &[u8], facts: &Facts) -> Result<Height, Fault
         Ok(fields)
     };
     match fields() {
-        Ok((VERSION, chain, shard, _, next))
+        Ok((VERSION, chain, shard, epoch, next))
             if chain == facts.chain && shard == facts.shard && next > Height(0) =>
         {
-            Ok(next)
+            if epoch > facts.epoch {
+                // What is here may be void, and nobody here would know.
+                return Err(ViewError::NotReady.into());
+            }
+            let seen = if has_begun { next } else { Height(next.0 - 1) };
+            let last = facts.losses.void_above(epoch, seen);
+            last.map_or(Ok(next), |last| Err(Fault::cursor_void(last)))
         }
         _ => Err(Fault::bad_resume_token()),
     }

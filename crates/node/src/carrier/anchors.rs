@@ -100,7 +100,7 @@ impl<H: Home> Anchors<H> {
         }))
     }
 
-    /// Brings the shard the beacon's newest record, if it has none as new.
+    /// Brings the shard the beacon's newest record, if it has none as new, and the others' keys in it.
     async fn teach(&mut self, beacon: &Remote, answer: &GetBeaconResponse) -> Result<(), Trouble> {
         let record = EpochRecord::from_bytes(&answer.record);
         let record = record.map_err(|error| beacon.lies(error))?;
@@ -119,7 +119,23 @@ impl<H: Home> Anchors<H> {
             }
         }
         let learnt = self.home.learn(proof).await;
-        handed_in(beacon, learnt)
+        handed_in(beacon, learnt)?;
+        // Other shards tell of their keys themselves. But the one before must not count for as long as nobody reaches them (SH8).
+        for other in listed(answer, self.home.shards()) {
+            let shard = ShardId(other.shard);
+            let key = record.shards.iter().find(|key| key.shard == shard);
+            // Until it has gone over it speaks under the one before; and a stop ends all its keys.
+            let key =
+                key.filter(|key| other.stopped.is_none() && other.anchored_height() >= key.first.0);
+            if key.is_some_and(|key| shard != self.shard && self.home.lacks(key))
+                && let Some(proof) = EpochProof::new(&record, &certificate, shard)
+            {
+                // One at a time: a block takes one, and the shard's own record must not wait behind many.
+                let learnt = self.home.learn(proof).await;
+                return handed_in(beacon, learnt);
+            }
+        }
+        Ok(())
     }
 
     /// Brings the shard the word that others have stopped, and the beacon the shard's answers.

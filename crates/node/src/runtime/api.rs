@@ -37,12 +37,16 @@ pub(crate) struct Service {
 impl Service {
     pub(crate) fn new(shared: Arc<Shared>, stop_requested: Arc<Notify>) -> Self {
         let committee = &shared.committee;
+        let state = shared.archive.latest_snapshot();
+        let losses = shared.term.as_ref().map(|term| term.losses(&state));
         let facts = Facts {
             chain: committee.chain(),
             chain_name: shared.genesis.name.clone(),
             shard: committee.shard(),
             epoch: committee.epoch(),
             group_key: *committee.group_key(),
+            first_key: shared.genesis.group_key,
+            losses: losses.unwrap_or_default(),
             execution: shared.genesis.execution,
             build_version: env!("CARGO_PKG_VERSION"),
         };

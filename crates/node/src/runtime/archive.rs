@@ -34,7 +34,7 @@ use self::stored::{
 };
 use super::error::NodeError;
 use super::pruning::Floor;
-pub(crate) use stored::put_certificate;
+pub(crate) use stored::{highest_header, put_certificate};
 
 /// How many heights below the certified one keep a snapshot of the state, for reads with proofs under a slightly older
 /// certificate.

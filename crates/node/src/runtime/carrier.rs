@@ -8,7 +8,7 @@ use quorate_files::config::Config;
 use quorate_ledger::duties::epochs;
 use quorate_types::{
     Certificate, Committee, Decode, Duty, Encode, Epoch, EpochProof, Genesis, Height, IdentityKey,
-    LastUsed, Network, ShardId, SignedTransaction, StateKey, StopProof,
+    LastUsed, Network, ShardId, ShardKey, SignedTransaction, StateKey, StopProof,
 };
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -194,9 +194,14 @@ impl Home for Own {
         let state = self.shared.archive.latest_snapshot();
         let known = epochs::newest(&state).map(|known| known.epoch);
         let is_own = record.key.key.shard == self.shared.committee.shard();
-        if !epochs::are_ordered(&state) || (is_own && known >= Some(record.epoch)) {
+        let news = (!is_own || known < Some(record.epoch)).then_some(record);
+        // The committee before may have been lost before it had ordered the word for its key. That goes first: the next term has it no more.
+        let term = self.shared.term.as_ref().filter(|_| is_own);
+        let before = term.and_then(|term| term.vouched_before.clone());
+        let lacking = before.filter(|word| epochs::vouched(&state, word.key.key.epoch).is_none());
+        let Some(record) = lacking.or(news).filter(|_| epochs::are_ordered(&state)) else {
             return Ok(());
-        }
+        };
         self.submit(Duty::Record(Box::new(record)).to_bytes()).await
     }
 
@@ -221,6 +226,15 @@ impl Home for Own {
         }
         let certificate = self.certificate(known.epoch).await?;
         Ok(anchor(certificate, known))
+    }
+
+    #[inline]
+    fn lacks(&self, key: &ShardKey) -> bool {
+        let network = self.shared.genesis.network.as_ref();
+        let first = network.and_then(|network| network.shard(key.shard));
+        let known = epochs::peer(&self.shared.archive.latest_snapshot(), key.shard);
+        first.is_some_and(|first| first.group_key != key.group_key)
+            && known.is_none_or(|known| known.epoch < key.epoch)
     }
 
     fn shards(&self) -> u32 {

@@ -25,7 +25,7 @@ use quorate_ledger::duties::{Pieces, epochs};
 use quorate_ledger::{ChunkError, LedgerError};
 use quorate_store::tables::{Batch, Tables, TablesError};
 use quorate_store::wal::WalError;
-use quorate_sync::{Keys, Root};
+use quorate_sync::{Keys, Root, Term};
 use quorate_types::{
     BlockRef, Certificate, CodecError, Decode, Encode, Epoch, EpochProof, Genesis, Header, Height,
     IdentityKey, Reader, SortedMap, StateKey, encode_list,
@@ -315,10 +315,15 @@ impl Directory<'_> {
 
     /// The beacon's words for the keys of all committees up to the stored state. Without a state: those that an import has brought.
     fn words(&self, tables: &Tables, head: Option<&Header>) -> Result<Vec<EpochProof>, NodeError> {
-        match head.map(quorate_ledger::epoch_after) {
-            Some(last) => stored_words(tables, self.genesis.epoch..=last),
-            None => imported_words(tables),
-        }
+        let Some(last) = head.map(quorate_ledger::epoch_after) else {
+            return imported_words(tables);
+        };
+        let mut words = stored_words(tables, self.genesis.epoch..=last)?;
+        let term = super::term::recorded(tables)?;
+        words.extend(term.iter().flat_map(Term::words).cloned());
+        words.sort_by_key(|word| word.key.key.epoch);
+        words.dedup_by_key(|word| word.key.key.epoch);
+        Ok(words)
     }
 }
 

@@ -245,10 +245,9 @@ impl Shared {
     /// The beacon's word for the key of this chain's committee of an epoch. In a shard that was lost the state has it only once a record is
     /// ordered.
     pub(super) fn vouched(&self, epoch: Epoch) -> Option<EpochProof> {
-        let sitting = self.term.as_ref();
-        let sitting = sitting.filter(|term| term.committee.epoch() == epoch);
+        let mut words = self.term.iter().flat_map(Term::words);
         let known = vouched(&self.archive.latest_snapshot(), epoch);
-        known.or_else(|| sitting?.vouched.clone())
+        known.or_else(|| words.find(|word| word.key.key.epoch == epoch).cloned())
     }
 
     /// Whether a record of the beacon's names a committee for this shard that nobody here has made.

@@ -24,7 +24,7 @@ use quorate_types::{
 };
 use quorate_validator::{Carried, Record};
 
-use super::archive::{Restored, put_replay_from};
+use super::archive::{Restored, highest_header, put_replay_from};
 use super::blocks::forget_all;
 use super::error::NodeError;
 use super::store::{Owner, TABLES_FILE, create_directory, look_into_tables};
@@ -242,10 +242,13 @@ pub(crate) fn enter(
         return Ok(Begun::Before);
     }
     let last = committee.start().height;
+    // Imported history may reach into this term.
+    let earlier = highest_header(tables)?.filter(|it| it.epoch < committee.epoch());
     if restored
         .head
-        .as_ref()
-        .is_some_and(|head| head.height > last)
+        .iter()
+        .chain(&earlier)
+        .any(|it| it.height > last)
     {
         return Err(NodeError::Void { last });
     }

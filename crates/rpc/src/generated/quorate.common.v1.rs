@@ -44,6 +44,9 @@ pub struct ServiceInfo {
     /// What becomes of transactions; unspecified from older programs.
     #[prost(enumeration = "Execution", tag = "14")]
     pub execution: i32,
+    /// Group key of the genesis: certificates without a beacon's word verify under it. Empty from older programs, where keys never change.
+    #[prost(bytes = "bytes", tag = "15")]
+    pub first_group_public_key: ::prost::bytes::Bytes,
 }
 /// What a chain does with its transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
@@ -179,6 +182,9 @@ pub enum ErrorReason {
     StandingBy = 37,
     /// UNAVAILABLE: the validator fetches the state from its peers; the message says how far it is. Metadata as for standing by.
     Joining = 38,
+    /// OUT_OF_RANGE: the shard was lost, and what the subscriber was told above metadata `last_height` never happened. Undo that, and
+    /// subscribe from the height after it.
+    CursorVoid = 39,
 }
 impl ErrorReason {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -226,6 +232,7 @@ impl ErrorReason {
             Self::RandomRoundNotReached => "ERROR_REASON_RANDOM_ROUND_NOT_REACHED",
             Self::StandingBy => "ERROR_REASON_STANDING_BY",
             Self::Joining => "ERROR_REASON_JOINING",
+            Self::CursorVoid => "ERROR_REASON_CURSOR_VOID",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -270,6 +277,7 @@ impl ErrorReason {
             "ERROR_REASON_RANDOM_ROUND_NOT_REACHED" => Some(Self::RandomRoundNotReached),
             "ERROR_REASON_STANDING_BY" => Some(Self::StandingBy),
             "ERROR_REASON_JOINING" => Some(Self::Joining),
+            "ERROR_REASON_CURSOR_VOID" => Some(Self::CursorVoid),
             _ => None,
         }
     }

@@ -17,7 +17,7 @@ use quorate_crossing::{
 };
 use quorate_crypto::IdentitySecret;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
-use quorate_rpc::{ErrorReason, metadata_of, reason_of};
+use quorate_rpc::{ErrorReason, reason_of, rejection_of};
 use quorate_types::{Body, DomainTag, Encode, Epoch, RejectCode, Round, ShardId, Transaction};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
@@ -282,8 +282,7 @@ async fn give(
         let Err(status) = client.submit().submit_transaction(request).await else {
             return Ok(true);
         };
-        let code = metadata_of(&status, "code").and_then(|code| code.parse().ok());
-        if code.and_then(RejectCode::from_number) == Some(RejectCode::ChannelFull) {
+        if rejection_of(&status) == Some(RejectCode::ChannelFull) {
             return Ok(false);
         }
         match reason_of(&status) {

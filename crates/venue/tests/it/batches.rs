@@ -80,3 +80,23 @@ fn batches_whose_receipts_are_gone_hold_up_no_others() {
     let again = world.effects().batches;
     settle(&mut world, &again[0]);
 }
+
+#[test]
+fn a_venue_settles_again_on_a_lost_market_that_has_gone_back() {
+    let (mut world, before) = (World::new(), World::new());
+    let held = world.held(ADA);
+    let void = trade(&mut world);
+    settle(&mut world, &void[0]);
+    world.see();
+    (world.market, world.height) = (before.market, before.height);
+    // Its number follows one that was never used.
+    let stranded = trade(&mut world);
+    assert!(world.carry_out(&stranded[0]).is_err());
+    for _ in 0..500 {
+        world.end_block();
+    }
+    world.see();
+    let again = world.effects().batches;
+    settle(&mut world, &again[0]);
+    assert_eq!(world.held(ADA), held + 1);
+}

@@ -13,7 +13,7 @@ use quorate_console::shell;
 use quorate_console::tell;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_rpc::types::v1::TransactionOutcome;
-use quorate_rpc::{ErrorReason, metadata_of, reason_of};
+use quorate_rpc::{ErrorReason, reason_of, rejection_of};
 use quorate_types::{
     AccountId, Body, Encode, IdentityKey, RejectCode, SignedTransaction, TransactionId,
 };
@@ -165,8 +165,7 @@ impl Handed<'_> {
     /// The failure for a transaction that was not taken.
     fn refused(&self, status: &Status) -> Failure {
         let refused = self.client.refused(status);
-        let code = metadata_of(status, "code").and_then(|code| code.parse().ok());
-        let code = code.and_then(RejectCode::from_number);
+        let code = rejection_of(status);
         let failure = match (code, self.signed.opens) {
             (Some(RejectCode::BadSequence), _) => self.misnumbered(refused),
             (Some(RejectCode::InsufficientFree), Some((owner, sub))) => {
@@ -175,6 +174,9 @@ impl Handed<'_> {
                     "Whoever makes the first payment opens the account, and pays for it:\n  \
                      quorate tx transfer --from-key KEYSTORE --to-new {owner}:{sub} --amount ATOMS"
                 ))
+            }
+            (Some(RejectCode::ChannelFull), _) => {
+                refused.advise("`quorate shard status` tells which shard it is, and why.".into())
             }
             _ => refused,
         };

@@ -164,3 +164,33 @@ fn a_committee_that_has_its_key_is_not_replaced() {
     let ends = world.execute(&[(0, vec![word])]);
     assert_eq!(ends.next_committee.unwrap().group_key(), next.group_key());
 }
+
+/// The first of two committees that the beacon alone has named is lost before it has ordered a record.
+#[test]
+fn a_late_record_is_taken_once_for_a_key_that_the_state_lacks() {
+    let (mut world, beacon) = drawn(78);
+    let first = world.sitting.clone();
+    let [lost, sitting, later] = [1, 2, 3].map(|epoch| {
+        let key = deal(4, 3, &mut ChaCha20Rng::seed_from_u64(epoch)).group;
+        let (chain, shard, members) = (first.chain(), first.shard(), first.members().to_vec());
+        Committee::new(chain, shard, Epoch(epoch), None, key, members).unwrap()
+    });
+    world.ledger.refound(sitting.clone());
+    world.sitting = sitting.clone();
+    let thief = deal(4, 3, &mut ChaCha20Rng::seed_from_u64(9));
+    let late = Some(RejectCode::OtherEpoch);
+    for (by, number, committee, code) in [
+        (&beacon, 20, &sitting, None),
+        (&thief, 10, &lost, Some(RejectCode::BadSignature)),
+        (&beacon, 10, &lost, None),
+        (&beacon, 11, &lost, late),
+        (&beacon, 5, &first, late),
+        (&beacon, 12, &later, late),
+    ] {
+        let record = record(&world, by, number, committee);
+        assert_eq!(world.order(0, &[record]), [code], "record {number}");
+    }
+    let state = world.state();
+    assert_eq!(epochs::vouched(&state, Epoch(1)).unwrap().epoch, Epoch(10));
+    assert_eq!(epochs::newest(&state).unwrap().epoch, Epoch(20));
+}

@@ -116,8 +116,8 @@ mod tests {
     use futures_util::StreamExt;
     use quorate_ledger::{PendingReasons, SharedMarket};
     use quorate_types::{
-        AccountId, ChainId, EntryKey, Epoch, Execution, MarketEvent, RejectCode, ShardId,
-        ThresholdKey, TransactionId,
+        AccountId, ChainId, Decode, Encode, EntryKey, Epoch, Execution, MarketEvent, RejectCode,
+        ShardId, ThresholdKey, TransactionId,
     };
     use tokio::sync::Semaphore;
 
@@ -175,6 +175,8 @@ mod tests {
             shard: ShardId(0),
             epoch: Epoch(0),
             group_key: ThresholdKey([2; 96]),
+            first_key: ThresholdKey([2; 96]),
+            losses: Default::default(),
             execution: Execution::Market,
             build_version: "test",
         }
@@ -211,6 +213,28 @@ mod tests {
             messages.push(message);
         }
         (messages, rounds)
+    }
+
+    #[test]
+    fn a_part_of_a_void_height_is_too_much() {
+        let (before, mut after) = (facts(), facts());
+        // One loss: the committee of epoch 1 goes on above height 7.
+        let loss = [1_u32.to_bytes(), Epoch(1).to_bytes(), Height(7).to_bytes()];
+        after.losses = Decode::from_bytes(&loss.concat()).unwrap();
+        let resume = |told| resume_within(&resume_token_within(&before, Height(8), told), &after);
+        assert_eq!(resume(0).unwrap(), (Height(8), 0));
+        assert!(resume(1).is_err());
+    }
+
+    #[test]
+    fn who_is_a_term_behind_resumes_nobody() {
+        let later = Facts {
+            epoch: Epoch(1),
+            ..facts()
+        };
+        let token = resume_token_within(&later, Height(1), 0);
+        let refused = tonic::Status::from(resume_within(&token, &facts()).unwrap_err());
+        assert_eq!(refused.code(), tonic::Code::Unavailable);
     }
 
     #[tokio::test]

@@ -119,6 +119,13 @@ pub(crate) fn stored_header(tables: &Tables, height: Height) -> Result<Option<He
         .map_err(NodeError::stored("header"))
 }
 
+/// The highest header: that of the checkpoint, or the last one of an import.
+pub(crate) fn highest_header(tables: &Tables) -> Result<Option<Header>, NodeError> {
+    let last = tables.last(HEADERS)?;
+    let header = last.map(|(_, bytes)| Header::from_bytes(&bytes));
+    header.transpose().map_err(NodeError::stored("header"))
+}
+
 pub(crate) fn stored_signature(
     tables: &Tables,
     height: Height,

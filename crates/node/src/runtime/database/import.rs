@@ -5,7 +5,6 @@ use std::io::{BufReader, Read};
 use std::path::Path;
 
 use quorate_ledger::StateChunk;
-use quorate_ledger::duties::record::piece;
 use quorate_store::tables::Batch;
 use quorate_types::{
     Blake3, Certificate, ChainId, CodecError, Decode, DomainTag, EpochProof, Genesis, Hash32,
@@ -48,16 +47,8 @@ pub struct ExportedState {
     pub certificate: Certificate,
     /// All keys and the encodings of their values, in the order of the keys' hashes.
     pub entries: Vec<(StateKey, Vec<u8>)>,
-}
-
-impl ExportedState {
     /// A beacon's word for the key that certifies it, if that is a fresh one.
-    #[must_use]
-    pub fn vouched(&self) -> Option<EpochProof> {
-        let place = StateKey::Duty(piece::term(self.certificate.header.epoch));
-        let (_, word) = self.entries.iter().find(|(key, _)| *key == place)?;
-        EpochProof::from_bytes(word).ok()
-    }
+    pub vouched: Option<EpochProof>,
 }
 
 /// Verifies a file against a genesis, and reads its state. `None` if it was written without one.
@@ -78,7 +69,10 @@ pub fn read_state(
         |_| Ok(()),
         |chunk| entries.extend(chunk.entries),
     )?;
+    // Of two for one epoch the last has verified the certificate.
+    let mut words = found.words.into_iter();
     let state = found.state.map(|certificate| ExportedState {
+        vouched: words.rfind(|word| word.key.key.epoch == certificate.header.epoch),
         certificate,
         entries,
     });

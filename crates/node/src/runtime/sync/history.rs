@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_rpc::peer::v1::GetCertificatesRequest;
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
-use quorate_sync::{History, HistoryError, Keys};
+use quorate_sync::{History, HistoryError, Keys, Term};
 use quorate_types::{Certificate, CodecError, Decode, Height, ValidatorIndex};
 use tokio_util::sync::CancellationToken;
 
@@ -142,7 +142,8 @@ impl Backfill {
                 .collect();
             let certificates = certificates?;
             let state = shared.archive.latest_snapshot();
-            next.take(&Keys::of(&shared.genesis, &state), &certificates)?;
+            let words = shared.term.iter().flat_map(Term::words);
+            next.take(&Keys::of(&shared.genesis, &state).and(words), &certificates)?;
             Ok((next, certificates))
         });
         let verified = verified.await.unwrap_or(Err(Refusal::Silent));

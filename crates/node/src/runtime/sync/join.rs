@@ -11,7 +11,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate_ledger::Ledger;
+use quorate_ledger::{Ledger, Snapshot};
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_rpc::peer::v1::{GetCommitsRequest, GetStateChunkRequest, GetSyncPointRequest};
 use quorate_store::disk::AnyDisk;
@@ -27,7 +27,7 @@ use tokio::task::JoinSet;
 use tonic::transport::Channel;
 
 use self::search::Found;
-use super::super::archive::{Archive, JoinedAt};
+use super::super::archive::{Archive, JoinedAt, highest_header};
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
 use super::super::term::{ask, begin, write};
@@ -321,6 +321,15 @@ impl Join<'_> {
         }
     }
 
+    /// What is stored below the point stays, and is served. So it must have happened, however many terms ago the shard was lost.
+    fn require_nothing_void(&self, state: &Snapshot) -> Result<(), NodeError> {
+        let (Some(term), Some(own)) = (self.term, highest_header(self.tables)?) else {
+            return Ok(());
+        };
+        let last = term.losses(state).void_above(own.epoch, own.height);
+        last.map_or(Ok(()), |last| Err(NodeError::Void { last }))
+    }
+
     /// Takes over the state, once it is all there. Returns how many entries it has.
     fn finish(
         &self,
@@ -333,7 +342,9 @@ impl Join<'_> {
         let (header, history) = (offer.place.header.clone(), &offer.place.history);
         // Everything was verified as it came; this reads it back as a restart will.
         let stored = entries.iter().cloned();
-        Ledger::restore(self.genesis, header.clone(), history.clone(), stored)?;
+        let ledger = Ledger::restore(self.genesis, header.clone(), history.clone(), stored)?;
+        self.require_nothing_void(&ledger.snapshot())?;
+        drop(ledger);
         let checkpoint = tail.checkpoint().expect("a complete tail was asked for");
         let certificate = Certificate {
             header,

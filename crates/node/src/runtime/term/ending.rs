@@ -42,7 +42,11 @@ pub(crate) fn reach(
     let Some(committee) = sat_before(tables, genesis)? else {
         return Ok(false);
     };
-    let follows = committee.epoch().0 + 1 == term.committee.epoch().0 || term.is_refounded();
+    let follows = match term.is_refounded() {
+        // A log does not lead to what a later committee has certified, even if it has that height.
+        true => committee.epoch() >= term.certificate.header.epoch,
+        false => committee.epoch().0 + 1 == term.committee.epoch().0,
+    };
     let Some(me) = committee.index_of(identity).filter(|_| follows) else {
         return Ok(false);
     };
@@ -93,10 +97,6 @@ pub(crate) fn reach(
     let Some(own) = &replay.last else {
         return Ok(false);
     };
-    if replay.end.is_some_and(|end| own.height < end) {
-        // The log's term ended before: it is a later committee that was lost.
-        return Ok(false);
-    }
     let certified = &term.certificate.header;
     if own != certified {
         return Err(NodeError::Diverged {

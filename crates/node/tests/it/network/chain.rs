@@ -89,6 +89,8 @@ impl Chain {
             shard: ShardId(0),
             epoch: Epoch(1),
             group_key: ThresholdKey([6; 96]),
+            first_key: ThresholdKey([6; 96]),
+            losses: Default::default(),
             execution: Execution::Ledger,
             build_version: "0.0.0-test",
         };

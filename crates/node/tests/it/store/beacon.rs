@@ -8,7 +8,7 @@ use quorate_files::config::{Config, ShardEndpoints};
 use quorate_ledger::duties::record::piece;
 use quorate_rpc::beacon::v1::beacon_service_server::{BeaconService, BeaconServiceServer};
 use quorate_rpc::beacon::v1::{
-    GetBeaconRequest, GetBeaconResponse, GetDrawnSeatsRequest, GetDrawnSeatsResponse,
+    BeaconShard, GetBeaconRequest, GetBeaconResponse, GetDrawnSeatsRequest, GetDrawnSeatsResponse,
     GetPieceRequest, GetPieceResponse, GetStopRequest, GetStopResponse,
 };
 use quorate_types::{Certificate, Committee, Encode, EpochRecord, ShardId};
@@ -75,7 +75,14 @@ type Answer<T> = Result<Response<T>, Status>;
 impl BeaconService for Service {
     async fn get_beacon(&self, _: Request<GetBeaconRequest>) -> Answer<GetBeaconResponse> {
         self.asked.fetch_add(1, Ordering::Relaxed);
+        // All other shards have gone over to their keys.
+        let others = self.word.record.shards[1..].iter().map(|key| BeaconShard {
+            shard: key.shard.0,
+            anchored_height: Some(key.first.0),
+            ..BeaconShard::default()
+        });
         Ok(Response::new(GetBeaconResponse {
+            shards: others.collect(),
             record: self.word.record.to_bytes().into(),
             certificate: Some((&self.word.certificate).into()),
             ..GetBeaconResponse::default()

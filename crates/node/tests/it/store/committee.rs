@@ -315,7 +315,7 @@ impl Committee {
 pub(crate) struct Seat {
     pub(crate) node: Node,
     pub(crate) submit: SubmitServiceClient,
-    ledger: LedgerServiceClient,
+    pub(crate) ledger: LedgerServiceClient,
     admin: AdminServiceClient,
     pub(crate) settlement: SettlementServiceClient,
 }

@@ -1,8 +1,11 @@
 //! A shard whose committee is lost goes on with another one, of which one member has the state (SH20). The test speaks for the beacon.
 
-use std::path::Path;
+mod afterwards;
+
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_node::database::{self, Directory};
 use quorate_node::{Node, NodeError, StartOptions};
@@ -77,16 +80,25 @@ impl Loss {
         stop_all(seats).await;
     }
 
-    /// The height of the state in the first member's tables.
-    fn checkpoint(&self) -> u64 {
+    /// A data directory of the first member.
+    fn directory<'a>(&'a self, path: &'a Path) -> Directory<'a> {
         let genesis = &self.shard.genesis;
-        let directory = Directory {
-            path: &self.shard.data_dir(0),
+        Directory {
+            path,
             genesis,
             identity: genesis.members[0].identity,
-        };
-        let file = self.shard.directory.path().join("export");
-        let exported = database::export(&directory, &file, true, &mut |_, _, _| ());
+        }
+    }
+
+    /// The file that [`Loss::checkpoint`] writes.
+    fn export(&self) -> PathBuf {
+        self.shard.directory.path().join("export")
+    }
+
+    /// The height of the state in the first member's tables.
+    fn checkpoint(&self) -> u64 {
+        let (path, file) = (self.shard.data_dir(0), self.export());
+        let exported = database::export(&self.directory(&path), &file, true, &mut |_, _, _| ());
         exported.unwrap().state_height.unwrap().0
     }
 
@@ -160,7 +172,17 @@ impl Loss {
 
     /// Starts a member of a term below `place`, with what it has there.
     async fn start(&self, term: &Term, place: &Path, index: u16) -> Result<Seat, NodeError> {
-        let mut config = self.shard.config(index);
+        self.start_with(self.shard.config(index), term, place, index)
+            .await
+    }
+
+    async fn start_with(
+        &self,
+        mut config: Config,
+        term: &Term,
+        place: &Path,
+        index: u16,
+    ) -> Result<Seat, NodeError> {
         config.data_dir = place.join(index.to_string());
         std::fs::create_dir_all(&config.data_dir).unwrap();
         std::fs::write(config.data_dir.join("term"), term.to_bytes()).unwrap();
@@ -195,7 +217,7 @@ impl Loss {
             .await;
         }
         let header = seats[0].header(first).await;
-        assert_eq!(header.epoch, EPOCH);
+        assert_eq!(header.epoch, term.committee.epoch());
         for seat in &seats {
             assert_eq!(seat.header(first).await, header);
         }

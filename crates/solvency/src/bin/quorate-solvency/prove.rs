@@ -46,7 +46,6 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
     let certificate = exported.certificate.clone();
     let info = asset_in(&exported, asset)?;
     let count = exported.entries.len();
-    let word = exported.vouched();
     let state = State::new(exported.entries, certificate.header.height).map_err(refused)?;
     let claim = Claim::Asset {
         id: asset,
@@ -55,7 +54,7 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
         state: certificate.header.prove(ContentField::State),
     };
     let mut supply = ProofBundle::pinned(&certificate, claim);
-    supply.key = match (word, &args.beacon) {
+    supply.key = match (exported.vouched, &args.beacon) {
         (Some(word), _) => KeySource::Beacon(Box::new(word)),
         (None, Some(beacon)) => ask(beacon, &args.genesis, &supply)?,
         (None, None) => supply.key,

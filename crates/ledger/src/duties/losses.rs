@@ -1,0 +1,103 @@
+//! Where a shard went on each time that it was lost (SH20). By this, certificates that count no more are told from those that do.
+
+use quorate_types::limits::STATE_VALUE_BYTES_MAX;
+use quorate_types::{
+    CodecError, Committee, Decode, Encode, Epoch, Height, Reader, codec_struct, encode_list,
+};
+
+use super::judge::Pieces;
+use super::record::piece;
+
+/// Most losses that a state has: the newest.
+const LOSSES_MAX: u32 = 512;
+const _: () = assert!(4 + 16 * LOSSES_MAX <= STATE_VALUE_BYTES_MAX);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Loss {
+    /// That of the committee that went on.
+    epoch: Epoch,
+    /// The height above which it did.
+    last: Height,
+}
+codec_struct!(Loss { epoch, last });
+
+/// A shard's losses, the oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Losses(Vec<Loss>);
+
+impl Losses {
+    /// Those of a state. It has each from the first height above it on.
+    #[must_use]
+    pub fn of(state: &dyn Pieces) -> Self {
+        let bytes = state.piece(piece::LOSSES);
+        let losses = bytes.and_then(|bytes| Self::from_bytes(&bytes).ok());
+        losses.unwrap_or_default()
+    }
+
+    /// Adds the one after which this committee goes on, unless it is there.
+    pub fn add(&mut self, next: &Committee) {
+        self.push(next.epoch(), next.start().height);
+    }
+
+    fn push(&mut self, epoch: Epoch, last: Height) {
+        if self.0.last().is_none_or(|newest| newest.epoch < epoch) {
+            self.0.push(Loss { epoch, last });
+        }
+        if u32::try_from(self.0.len()).is_ok_and(|count| count > LOSSES_MAX) {
+            self.0.remove(0);
+        }
+    }
+
+    /// If a height is void as the committee of an epoch had it: the last one below it that counts.
+    #[must_use]
+    pub fn void_above(&self, epoch: Epoch, height: Height) -> Option<Height> {
+        let next = self.0.iter().find(|loss| epoch < loss.epoch)?;
+        (next.last < height).then_some(next.last)
+    }
+}
+
+impl Encode for Losses {
+    fn encode(&self, out: &mut Vec<u8>) {
+        encode_list(&self.0, out);
+    }
+}
+
+impl Decode for Losses {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self(reader.list("losses", LOSSES_MAX)?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_an_earlier_committee_had_above_a_loss_is_void() {
+        let mut losses = Losses::default();
+        for (epoch, last) in [(3, 100), (7, 200), (7, 200)] {
+            losses.push(Epoch(epoch), Height(last));
+        }
+        assert_eq!(losses.0.len(), 2);
+        for (epoch, height, last) in [
+            (2, 100, None),
+            (2, 101, Some(100)),
+            (0, 900, Some(100)),
+            (3, 101, None),
+            (6, 200, None),
+            (3, 201, Some(200)),
+            (7, 900, None),
+        ] {
+            let found = losses.void_above(Epoch(epoch), Height(height));
+            assert_eq!(found, last.map(Height), "epoch {epoch}, height {height}");
+        }
+    }
+
+    #[test]
+    fn the_newest_are_kept_and_can_be_read() {
+        let (mut losses, newest) = (Losses::default(), u64::from(LOSSES_MAX) + 9);
+        (1..=newest).for_each(|it| losses.push(Epoch(it), Height(it)));
+        assert_eq!(losses.0[0].epoch, Epoch(10));
+        assert_eq!(Losses::from_bytes(&losses.to_bytes()), Ok(losses));
+    }
+}
