@@ -5,6 +5,8 @@ use std::net::{SocketAddr, TcpListener};
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, SystemTime};
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use serde_json::Value;
@@ -188,6 +190,12 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
         "nobody was disturbed"
     );
     committee.require_no_evidence().await;
+
+    let pid = Pid::from_raw(committee.pid(0).try_into().unwrap());
+    kill(pid, Signal::SIGSTOP).unwrap();
+    let paused = doctor(&committee, |_| {});
+    kill(pid, Signal::SIGCONT).unwrap();
+    paused.names("fail", "is paused, or hangs");
 }
 
 #[test]

@@ -18,6 +18,8 @@ use super::finding::Finding;
 
 /// How long whoever has the operator's address may take to say who it is.
 const PATIENCE: Duration = Duration::from_secs(3);
+/// The same for a validator that runs, and may be busy.
+const HANGS_AFTER: Duration = Duration::from_secs(8);
 
 /// What the validator's own process does.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,15 +75,22 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         );
         found.push(Finding::fail("data", says));
     }
-    let does = if runs {
-        ErrorReason::Joining
+    let (does, patience) = if runs {
+        (ErrorReason::Joining, HANGS_AFTER)
     } else {
-        ErrorReason::StandingBy
+        (ErrorReason::StandingBy, PATIENCE)
     };
     let story = match (runs || !busy) && taken.iter().any(|(name, _)| *name == "admin") {
-        true => story(config, known, does).await,
-        false => None,
+        true => tokio::time::timeout(patience, story(config, known, does)).await,
+        false => Ok(None),
     };
+    if runs && story.is_err() {
+        let says = format!(
+            "the validator's process is there, and has not answered in {patience:?}: it still starts, is paused, or hangs. See its log"
+        );
+        found.push(Finding::fail("listeners", says));
+    }
+    let story = story.ok().flatten();
     let process = match (runs, &story) {
         (true, _) => Process::Runs,
         (false, Some(_)) => Process::StandsBy,
@@ -118,11 +127,8 @@ async fn story(config: &Config, known: &Known, reason: ErrorReason) -> Option<St
         ListenAddress::Tcp(address) => format!("http://{address}"),
         socket @ ListenAddress::Unix(_) => socket.to_string(),
     };
-    let ask = async {
-        let client = Client::connect(&admin).await.ok()?;
-        client.admin().get_status(GetStatusRequest {}).await.err()
-    };
-    let status = tokio::time::timeout(PATIENCE, ask).await.ok()??;
+    let client = Client::connect(&admin).await.ok()?;
+    let status = client.admin().get_status(GetStatusRequest {}).await.err()?;
     let is_own = reason_of(&status) == Some(reason)
         && metadata_of(&status, "chain_id") == Some(chain.to_string())
         && metadata_of(&status, "identity") == Some(identity.to_string());
