@@ -81,7 +81,7 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
     std::fs::copy(early.path().join(tables), place.join(tables)).unwrap();
     let mut seats = loss.go_on(&third, place).await;
 
-    // A newcomer fetches the second term's certificates, and hands them out with the word for their key.
+    // A newcomer hands out the second term's certificate with the word for its key.
     require_cut(&seats[2], last, tokens).await;
     let event = first_event(&seats[2], Start::FromHeight(last + 1)).await;
     let Some(Event::Certificate(served)) = event.unwrap().event else {
@@ -89,8 +89,15 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
     };
     assert_eq!(served.vouched, second.vouched.as_ref().unwrap().to_bytes());
 
-    // And its export verifies. The others go on, so that there are states to join at.
+    // Who joins at a later state fetches it.
+    until("there is a later state", || async {
+        seats[1].certified().await > last + CHECKPOINT_HEIGHTS + 10
+    })
+    .await;
     seats.push(loss.start(&third, place, 2).await.unwrap());
+    until("the certificate is fetched", || seats[3].serves(last + 1)).await;
+
+    // An export with it verifies.
     until("the history is fetched", || seats[0].serves(last)).await;
     stop_all(vec![seats.remove(0)]).await;
     let (path, file) = (place.join("0"), place.join("export"));
