@@ -59,6 +59,12 @@ pub fn verify(
         (Some(chain), None, Some(key), _) => {
             // Whoever pins a key without a genesis file knows the chain and nothing of shards and epochs.
             let key = TrustedKey::new(chain, shard, Epoch(0), key).or_fail(Kind::Usage)?;
+            if matches!(bundle.key, KeySource::Beacon(_)) {
+                let error = anyhow!(
+                    "the file starts from a beacon's key, and is not verified: give --genesis FILE, or --beacon-key KEY with the network's id as --chain"
+                );
+                return Err(Failure::new(Kind::Unverified, error));
+            }
             Ok((key.verify_bundle(bytes), "the command line".into()))
         }
         (None, _, _, Some(path)) => verify_under(&path, bytes),

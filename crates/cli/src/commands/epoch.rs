@@ -224,7 +224,7 @@ async fn status(args: &TrustArgs, endpoint: &str, json: bool) -> Result<(), Fail
                 "committee",
                 match shown.quorum {
                     Some(quorum) => format!(
-                        "{} members, {quorum} sign, since height {}",
+                        "{} members, {quorum} sign, after height {}",
                         shown.members.len(),
                         shown.after_height
                     ),
@@ -491,7 +491,7 @@ async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<(), Failure
             (
                 "committee",
                 format!(
-                    "{} members, since height {}",
+                    "{} members, after height {}",
                     turned.members, turned.after_height
                 ),
             ),

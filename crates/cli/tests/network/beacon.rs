@@ -165,6 +165,10 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert_eq!(verified["account"], account.as_str());
     let of_shard = serde_json::to_value(one.genesis.group_key.to_hex()).unwrap();
     assert_eq!(pinned(&of_shard).status.code(), UNVERIFIED);
+    let (chain, key) = (one.genesis.chain_id().to_hex(), of_shard.as_str().unwrap());
+    let mistaken = finished(&[&verify[..], &["--chain", &chain, "--group-key", key]].concat());
+    assert_eq!(mistaken.status.code(), UNVERIFIED);
+    assert!(String::from_utf8_lossy(&mistaken.stderr).contains("--beacon-key KEY"));
     let by_genesis = finished(&[&verify[..], &["--genesis", &genesis]].concat());
     assert!(by_genesis.status.success());
 

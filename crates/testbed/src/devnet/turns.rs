@@ -134,7 +134,7 @@ impl Turns {
         let begun = epoch::hand_over(&endpoint, &self.genesis, &next, beacon).await?;
         committee.take_seat(last, newcomer).await?;
         Ok(format!(
-            "epoch {}: {} sits for {} since height {}",
+            "epoch {}: {} sits for {} after height {}",
             self.epoch,
             newcomer.name,
             self.outside.files.name,
@@ -178,7 +178,7 @@ impl Turns {
         }
         committee.take_seat(last, newcomer).await?;
         Ok(format!(
-            "epoch {}: {} sits for {} since height {}, by the committee itself",
+            "epoch {}: {} sits for {} after height {}, by the committee itself",
             begun.epoch(),
             newcomer.name,
             self.outside.files.name,
