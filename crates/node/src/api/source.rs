@@ -47,8 +47,8 @@ pub struct Facts {
     pub group_key: ThresholdKey,
     /// That of the genesis.
     pub first_key: ThresholdKey,
-    /// Where the shard went on when it was lost.
-    pub losses: Losses,
+    /// Where the shard went on when it was lost. None on a chain that no beacon gives another committee.
+    pub losses: Option<Losses>,
     /// What becomes of transactions.
     pub execution: Execution,
     /// The program's version.
@@ -311,7 +311,7 @@ pub(super) mod tests {
                 epoch: Epoch(0),
                 group_key: ThresholdKey([0; 96]),
                 first_key: ThresholdKey([0; 96]),
-                losses: Default::default(),
+                losses: None,
                 execution: Execution::Opaque,
                 build_version: "",
             };

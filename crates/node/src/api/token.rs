@@ -136,12 +136,15 @@ fn resume(token: &[u8], facts: &Facts, has_begun: bool) -> Result<Height, Fault>
         Ok((VERSION, chain, shard, epoch, next))
             if chain == facts.chain && shard == facts.shard && next > Height(0) =>
         {
+            let Some(losses) = &facts.losses else {
+                return Ok(next);
+            };
             if epoch > facts.epoch {
                 // What is here may be void, and nobody here would know.
                 return Err(ViewError::NotReady.into());
             }
             let seen = if has_begun { next } else { Height(next.0 - 1) };
-            let last = facts.losses.void_above(epoch, seen);
+            let last = losses.void_above(epoch, seen);
             last.map_or(Ok(next), |last| Err(Fault::cursor_void(last)))
         }
         _ => Err(Fault::bad_resume_token()),

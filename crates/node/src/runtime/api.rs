@@ -46,7 +46,7 @@ impl Service {
             epoch: committee.epoch(),
             group_key: *committee.group_key(),
             first_key: shared.genesis.group_key,
-            losses: losses.unwrap_or_default(),
+            losses: shared.may_be_lost().then(|| losses.unwrap_or_default()),
             execution: shared.genesis.execution,
             build_version: env!("CARGO_PKG_VERSION"),
         };

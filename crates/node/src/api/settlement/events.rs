@@ -176,7 +176,7 @@ mod tests {
             epoch: Epoch(0),
             group_key: ThresholdKey([2; 96]),
             first_key: ThresholdKey([2; 96]),
-            losses: Default::default(),
+            losses: None,
             execution: Execution::Market,
             build_version: "test",
         }
@@ -220,20 +220,23 @@ mod tests {
         let (before, mut after) = (facts(), facts());
         // One loss: the committee of epoch 1 goes on above height 7.
         let loss = [1_u32.to_bytes(), Epoch(1).to_bytes(), Height(7).to_bytes()];
-        after.losses = Decode::from_bytes(&loss.concat()).unwrap();
+        after.losses = Some(Decode::from_bytes(&loss.concat()).unwrap());
         let resume = |told| resume_within(&resume_token_within(&before, Height(8), told), &after);
         assert_eq!(resume(0).unwrap(), (Height(8), 0));
         assert!(resume(1).is_err());
     }
 
     #[test]
-    fn who_is_a_term_behind_resumes_nobody() {
+    fn who_is_a_term_behind_resumes_nobody_where_the_shard_may_be_lost() {
         let later = Facts {
             epoch: Epoch(1),
             ..facts()
         };
         let token = resume_token_within(&later, Height(1), 0);
-        let refused = tonic::Status::from(resume_within(&token, &facts()).unwrap_err());
+        let mut behind = facts();
+        assert!(resume_within(&token, &behind).is_ok());
+        behind.losses = Some(Default::default());
+        let refused = tonic::Status::from(resume_within(&token, &behind).unwrap_err());
         assert_eq!(refused.code(), tonic::Code::Unavailable);
     }
 

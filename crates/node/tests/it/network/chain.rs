@@ -90,7 +90,7 @@ impl Chain {
             epoch: Epoch(1),
             group_key: ThresholdKey([6; 96]),
             first_key: ThresholdKey([6; 96]),
-            losses: Default::default(),
+            losses: None,
             execution: Execution::Ledger,
             build_version: "0.0.0-test",
         };
