@@ -1,7 +1,7 @@
 //! Shards with accounts, and transactions with signatures, to test with.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use quorate_crypto::IdentitySecret;
 use quorate_types::{
@@ -26,7 +26,8 @@ pub(super) fn secret(owner: u8) -> IdentitySecret {
 }
 
 pub(super) fn key(owner: u8) -> IdentityKey {
-    secret(owner).public()
+    static KEYS: [OnceLock<IdentityKey>; 256] = [const { OnceLock::new() }; 256];
+    *KEYS[usize::from(owner)].get_or_init(|| secret(owner).public())
 }
 
 pub(super) fn account(owner: u8) -> AccountId {
@@ -248,12 +249,8 @@ pub(super) fn sign(transaction: AtomicTransaction) -> SignedAtomic {
     let id = transaction.id();
     let owners = transaction.owners();
     let signatures = owners.iter().map(|owner| {
-        let secret = (0..100)
-            .map(secret)
-            .find(|secret| secret.public() == *owner);
-        secret
-            .unwrap()
-            .sign(DomainTag::AtomicSignature, id.0.as_ref())
+        let number = (0..100).find(|number| key(*number) == *owner);
+        secret(number.unwrap()).sign(DomainTag::AtomicSignature, id.0.as_ref())
     });
     let signatures = signatures.collect();
     SignedAtomic::new(transaction, signatures)

@@ -11,11 +11,15 @@
 //! what is in it: two states are one ([`Key`]) if epochs, balances, books, memories, messages on their way and what was seen to
 //! happen are the same. `what_is_merged_may_be_merged` explores a smaller world without merging, and wants the same keys.
 //!
+//! Many states have a shard in common, and what a shard does depends on nothing but itself and what it is given: each step of each
+//! shard runs once.
+//!
 //! **Properties.** In every state I19 to I24 and I26 of `docs/invariants.md`; each conservation line adds up and so do all
 //! three. From every state a quiet one can be reached (I27); with B silent for ever, one in which A holds nothing (I28).
 //! Numbers of states are pinned, but for the largest world. Each deliberate mistake must be found as what it breaks.
 
 mod explore;
+mod memo;
 mod promises;
 mod purse;
 mod seen;
@@ -145,6 +149,10 @@ fn every_deliberate_mistake_is_found_as_what_it_breaks() {
         transfer: false,
         ..Limits::ALL
     };
+    let uncancelled = Limits {
+        cancel: false,
+        ..pair
+    };
     let single = Limits {
         transactions: 1,
         ..Limits::ALL
@@ -152,7 +160,7 @@ fn every_deliberate_mistake_is_found_as_what_it_breaks() {
     let cases = [
         (Flaw::CancelAtParticipant, pair, "I19", 3),
         (Flaw::AbortAfterYes, pair, "I19", 4),
-        (engine(Mutation::TombstoneDropped), pair, "I19", 9),
+        (engine(Mutation::TombstoneDropped), uncancelled, "I19", 9),
         (engine(Mutation::ForgetEarly), pair, "I20", 4),
         (engine(Mutation::SequenceUnchecked), single, "I21", 3),
         (engine(Mutation::LooseOrder), single, "I21", 3),

@@ -5,7 +5,7 @@
 //! and so do older lines whenever they are a cut (I24); nothing is forgotten early (I26); there is no alarm. In the end, when
 //! everything has been carried, nothing is open, nothing is remembered, and the money is all there (I27).
 //!
-//! One seed again: `QUORATE_SEED=17 cargo test -p quorate-crossing --lib traffic -- --nocapture`.
+//! One seed again: `QUORATE_SEED=17 cargo test -p quorate-crossing --lib traffic -- --nocapture`. More of them: `QUORATE_SEEDS=5000`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,8 @@ use crate::*;
 
 const SHARDS: u32 = 4;
 const STEPS: usize = 120;
-const SEEDS: u64 = 1500;
+/// About one seed in thirty notices the rarest of the deliberate mistakes.
+const SEEDS: u64 = 400;
 /// The last epoch that is entered while there is traffic; transactions expire at 0 to 4.
 const EPOCHS: u64 = 5;
 /// Bundles that are in somebody's hands.
@@ -495,15 +496,16 @@ fn random_traffic_keeps_every_promise_and_comes_to_rest() {
         run(seed, &pool, None);
         return;
     }
+    let seeds = std::env::var("QUORATE_SEEDS").map_or(SEEDS, |text| text.parse().unwrap());
     let mut sums = [0; 2];
-    for seed in 0..SEEDS {
+    for seed in 0..seeds {
         let _again = Seed(seed);
         let counts = run(seed, &pool, None);
         sums = [sums[0] + counts[0], sums[1] + counts[1]];
     }
     let [committed, operations] = sums;
-    println!("{SEEDS} seeds, {committed} transactions committed, {operations} with an operation");
-    assert!(committed > SEEDS && operations > SEEDS / 4, "{sums:?}");
+    println!("{seeds} seeds, {committed} transactions committed, {operations} with an operation");
+    assert!(committed > seeds && operations > seeds / 4, "{sums:?}");
 }
 
 #[test]

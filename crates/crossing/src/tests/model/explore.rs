@@ -20,8 +20,8 @@ pub(super) trait Graph: Model {
 /// All that is reachable, or what came before a broken promise.
 pub(super) struct Explored<W: Graph> {
     states: Vec<(W::Key, W::Summary)>,
-    /// From, to, by which shard.
-    edges: Vec<(u32, u32, u8)>,
+    /// For each state, from which ones a step leads to it, and of which shard.
+    before: Vec<Vec<(usize, u8)>>,
     pub(super) broken: Option<(String, Vec<W::Action>)>,
 }
 
@@ -30,12 +30,12 @@ pub(super) fn explore<W: Graph>(world: &W, most: usize) -> Explored<W>
 where
     W::Action: Clone,
 {
-    let mut numbers: BTreeMap<W::Key, u32> = BTreeMap::new();
-    let mut parents: Vec<(u32, Option<W::Action>)> = Vec::new();
-    let mut queue: VecDeque<(u32, W::State)> = VecDeque::new();
+    let mut numbers: BTreeMap<W::Key, usize> = BTreeMap::new();
+    let mut parents: Vec<(usize, Option<W::Action>)> = Vec::new();
+    let mut queue: VecDeque<(usize, W::State)> = VecDeque::new();
     let mut explored = Explored {
         states: Vec::new(),
-        edges: Vec::new(),
+        before: Vec::new(),
         broken: None,
     };
     for state in world.init_states() {
@@ -43,6 +43,7 @@ where
         explored
             .states
             .push((world.key(&state), W::summary(&state)));
+        explored.before.push(Vec::new());
         parents.push((0, None));
         queue.push_back((0, state));
     }
@@ -57,14 +58,14 @@ where
             };
             let key = world.key(&next);
             if let Some(to) = numbers.get(&key) {
-                explored.edges.push((from, *to, actor));
+                explored.before[*to].push((from, actor));
                 continue;
             }
-            let to = u32::try_from(explored.states.len()).expect("far fewer");
-            assert!(explored.states.len() < most, "more than {most} states");
+            let to = explored.states.len();
+            assert!(to < most, "more than {most} states");
             numbers.insert(key, to);
             explored.states.push((key, W::summary(&next)));
-            explored.edges.push((from, to, actor));
+            explored.before.push(vec![(from, actor)]);
             parents.push((from, Some(action)));
             if let Some(broken) = world.broken(&next) {
                 explored.broken = Some((broken, trace(&parents, to)));
@@ -76,9 +77,9 @@ where
     explored
 }
 
-fn trace<A: Clone>(parents: &[(u32, Option<A>)], mut at: u32) -> Vec<A> {
+fn trace<A: Clone>(parents: &[(usize, Option<A>)], mut at: usize) -> Vec<A> {
     let mut steps = Vec::new();
-    while let (parent, Some(action)) = &parents[usize::try_from(at).expect("few")] {
+    while let (parent, Some(action)) = &parents[at] {
         steps.push(action.clone());
         at = *parent;
     }
@@ -103,25 +104,13 @@ impl<W: Graph> Explored<W> {
 
     /// How many states there are from which no state with `goal` can be reached, if `silent` does nothing any more.
     pub(super) fn stuck(&self, goal: impl Fn(&W::Summary) -> bool, silent: Option<u8>) -> usize {
-        let edges = self.edges.iter();
-        let edges = edges.filter(|(_, _, actor)| Some(*actor) != silent);
-        let mut back: Vec<(u32, u32)> = edges.map(|(from, to, _)| (*to, *from)).collect();
-        back.sort_unstable();
-        let position = |number: u32| usize::try_from(number).expect("few");
-        let mut reaches = vec![false; self.states.len()];
-        let mut open = Vec::new();
-        for (number, (_, summary)) in (0u32..).zip(&self.states) {
-            if goal(summary) {
-                reaches[position(number)] = true;
-                open.push(number);
-            }
-        }
+        let mut reaches: Vec<bool> = self.states.iter().map(|(_, it)| goal(it)).collect();
+        let mut open: Vec<usize> = (0..reaches.len()).filter(|at| reaches[*at]).collect();
         while let Some(to) = open.pop() {
-            let first = back.partition_point(|(target, _)| *target < to);
-            for (_, from) in back[first..].iter().take_while(|(target, _)| *target == to) {
-                if !reaches[position(*from)] {
-                    reaches[position(*from)] = true;
-                    open.push(*from);
+            for &(from, actor) in &self.before[to] {
+                if !reaches[from] && Some(actor) != silent {
+                    reaches[from] = true;
+                    open.push(from);
                 }
             }
         }

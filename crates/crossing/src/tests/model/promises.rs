@@ -1,9 +1,7 @@
 //! What must hold in every state: I19 to I24 and I26.
 
-use std::sync::Arc;
-
 use super::super::bench::GOLD;
-use super::state::{Node, State};
+use super::state::{Node, State, join};
 use super::world::{Flaw, World};
 use crate::*;
 
@@ -31,7 +29,12 @@ impl World {
         if seen.iter().any(|seen| seen.early) && self.flaw == Flaw::None {
             return Some("I26: a transaction was forgotten early".to_owned());
         }
-        if let Some(broken) = broken_money(&state.nodes) {
+        let money = join(
+            state.nodes[0].money,
+            state.nodes[1].money,
+            state.nodes[2].money,
+        );
+        if let Some(broken) = self.audits.get(money, || broken_money(&state.nodes)) {
             return Some(broken);
         }
         // An alarm is no harm yet. But where nothing is wrong there is none, and what the ledger refuses is an overdraft.
@@ -42,7 +45,7 @@ impl World {
 }
 
 /// I22 and I24: holds are those of votes, and money is conserved.
-pub(super) fn broken_money(nodes: &[Arc<Node>]) -> Option<String> {
+pub(super) fn broken_money(nodes: &[&Node]) -> Option<String> {
     let mut lines = Vec::new();
     for node in nodes {
         if node.crossing.held_by_votes(GOLD) != node.purse.held {

@@ -4,40 +4,59 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use super::memo::Memo;
 use super::purse::Purse;
 use super::seen::Seen;
+use super::steps::Step;
 use super::world::SHARDS;
 use crate::*;
 
-/// One shard with what was seen of it.
-#[derive(Clone, Debug)]
+/// One shard with what was seen of it. A world has each once, and never drops it.
 pub(super) struct Node {
     pub(super) crossing: Crossing,
     pub(super) purse: Purse,
     pub(super) seen: Seen,
     /// Hash of all that matters, and of all there is if nothing is to be merged.
     pub(super) print: (u64, u64),
+    /// Hash of all that the promises about money look at.
+    pub(super) money: u64,
+    /// What each step makes of it, unless that is refused.
+    pub(super) after: Memo<Step, Option<&'static Self>>,
+    /// Its messages, by destination and sequence number.
+    pub(super) bundles: Memo<(usize, u64), Option<Carried>>,
 }
+
+/// A bundle of one message, and a hash of all of it.
+pub(super) type Carried = (Arc<Verified<Opened>>, u64);
 
 /// All that tells two states apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Key([(u64, u64); SHARDS]);
+pub(super) struct Key(u64, u64);
 
 impl Key {
     /// What matters.
-    pub(super) fn merged(&self) -> Self {
-        Self(self.0.map(|print| (print.0, 0)))
+    pub(super) const fn merged(&self) -> Self {
+        Self(self.0, 0)
     }
+}
+
+/// One hash for those of three shards.
+pub(super) const fn join(decider: u64, first: u64, second: u64) -> u64 {
+    decider ^ first.rotate_left(21) ^ second.rotate_left(42)
 }
 
 #[derive(Clone)]
 pub(super) struct State {
-    pub(super) nodes: [Arc<Node>; SHARDS],
+    pub(super) nodes: [&'static Node; SHARDS],
 }
 
 impl State {
-    pub(super) fn key(&self) -> Key {
-        Key([0, 1, 2].map(|shard| self.nodes[shard].print))
+    pub(super) const fn key(&self) -> Key {
+        let [d, a, b] = self.nodes;
+        Key(
+            join(d.print.0, a.print.0, b.print.0),
+            join(d.print.1, a.print.1, b.print.1),
+        )
     }
 
     pub(super) fn summary(&self) -> Summary {

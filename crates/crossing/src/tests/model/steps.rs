@@ -1,6 +1,7 @@
 //! What anybody may do next, and what follows from it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use quorate_types::{Hash32, Height, ShardId};
 use stateright::{Model, Property};
@@ -8,15 +9,15 @@ use stateright::{Model, Property};
 use super::super::bench::{GOLD, account, network};
 use super::purse::Purse;
 use super::seen::Seen;
-use super::state::{Node, State};
-use super::world::{EXPIRY, Flaw, LATER, LATER_HEIGHT, SHARDS, World, shard_id};
+use super::state::{Carried, Node, State};
+use super::world::{EXPIRY, Flaw, LATER, LATER_HEIGHT, SHARDS, World, hash, shard_id};
 use crate::channel::ChannelHead;
 use crate::message::Parcel;
 use crate::options::Mutation;
 use crate::*;
 
 /// What anybody may do next.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Action {
     Submit {
         transaction: usize,
@@ -60,28 +61,80 @@ impl Action {
     }
 }
 
+/// All that a shard is given in one step.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Step {
+    /// An action that concerns no other shard.
+    Own(Action),
+    /// The bundle with this hash.
+    Take(u64),
+    Acknowledge {
+        to: usize,
+        sequence: u64,
+    },
+}
+
 impl World {
     /// Does something on one shard.
     fn on(
         &self,
-        state: &State,
-        shard: usize,
+        node: &Node,
         step: impl FnOnce(&mut Crossing, &mut Purse, &mut Vec<Event>) -> bool,
-    ) -> Option<State> {
-        let mut node = Node::clone(&state.nodes[shard]);
+    ) -> Option<&'static Node> {
+        let (mut crossing, mut purse) = (node.crossing.clone(), node.purse.clone());
         let mut events = Vec::new();
-        if !step(&mut node.crossing, &mut node.purse, &mut events) {
+        if !step(&mut crossing, &mut purse, &mut events) {
             return None;
         }
-        let epoch = node.crossing.epoch();
-        node.seen.note(&events, &self.ids, epoch, EXPIRY);
-        let mut next = state.clone();
-        next.nodes[shard] = self.node(node.crossing, node.purse, node.seen);
-        Some(next)
+        let mut seen = node.seen.clone();
+        seen.note(&events, &self.ids, crossing.epoch(), EXPIRY);
+        Some(self.node(crossing, purse, seen))
     }
 
-    fn deliver(&self, state: &State, from: usize, to: usize, sequence: u64) -> Option<State> {
-        let sender = &state.nodes[from].crossing;
+    fn own(&self, node: &Node, action: Action) -> Option<&'static Node> {
+        self.on(node, |crossing, purse, events| match action {
+            Action::Submit { transaction, .. } => {
+                let signed = &self.transactions[transaction];
+                crossing.submit(purse, signed, events).is_ok()
+            }
+            Action::Cancel { transaction } => {
+                crossing.cancel(&self.cancels[transaction], events).is_ok()
+            }
+            Action::LetGo { transaction, .. } => {
+                let early = self.flaw == Flaw::AbortAfterYes && crossing.epoch() == EXPIRY;
+                if !early {
+                    crossing.let_go(purse, ShardId(0), self.ids[transaction], events);
+                }
+                !early
+            }
+            Action::Enter { .. } => {
+                crossing.epoch() == EXPIRY && crossing.enter_epoch(LATER, events).is_ok()
+            }
+            Action::Forget { transaction, .. } => {
+                crossing.forget_one(self.ids[transaction], events);
+                !events.is_empty()
+            }
+            Action::Transfer => {
+                if crossing.sent_ever(ShardId(1), GOLD) > 0 {
+                    return false;
+                }
+                let transfer = Verified::<Transfer>::authorised(Transfer {
+                    payer: account(2),
+                    destination: ShardId(1),
+                    account: account(1),
+                    asset: GOLD,
+                    amount: 1,
+                    reference: Hash32([1; 32]),
+                    post: false,
+                });
+                let debited = crossing.transfer(purse, &transfer).is_ok();
+                debited && crossing.seal(purse, Height(1)).is_ok()
+            }
+            Action::Deliver { .. } => unreachable!("it concerns two shards"),
+        })
+    }
+
+    fn bundle(&self, sender: &Crossing, to: usize, sequence: u64) -> Option<Carried> {
         let epoch = sender.epoch();
         let height = if epoch == EXPIRY {
             Height(1)
@@ -91,13 +144,33 @@ impl World {
         let read =
             |head: &ChannelHead, sequence, parcel: &Parcel| self.read(head, sequence, parcel).0;
         let bundle = sender.opened(shard_id(to), sequence, (epoch, height), read)?;
-        let mut next = self.on(state, to, |crossing, purse, events| {
-            crossing.deliver(purse, &bundle, events).is_ok()
+        let Opened {
+            roots,
+            head,
+            before,
+            arrivals,
+        } = &*bundle;
+        let code = hash(4, &(roots, head, before, &arrivals[0].leaf));
+        Some((Arc::new(bundle), code))
+    }
+
+    fn deliver(&self, state: &State, from: usize, to: usize, sequence: u64) -> Option<State> {
+        let (sender, receiver) = (state.nodes[from], state.nodes[to]);
+        let bundle = || self.bundle(&sender.crossing, to, sequence);
+        let (bundle, code) = sender.bundles.get((to, sequence), bundle)?;
+        let mut next = state.clone();
+        next.nodes[to] = receiver.after.get(Step::Take(code), || {
+            self.on(receiver, |crossing, purse, events| {
+                crossing.deliver(purse, &bundle, events).is_ok()
+            })
         })?;
         if !self.keeps() {
-            let mut node = Node::clone(&next.nodes[from]);
-            node.crossing.acknowledge(shard_id(to), sequence + 1);
-            next.nodes[from] = self.node(node.crossing, node.purse, node.seen);
+            next.nodes[from] = sender.after.get(Step::Acknowledge { to, sequence }, || {
+                self.on(sender, |crossing, _, _| {
+                    crossing.acknowledge(shard_id(to), sequence + 1);
+                    true
+                })
+            })?;
         }
         Some(next)
     }
@@ -160,53 +233,17 @@ impl Model for World {
     }
 
     fn next_state(&self, state: &State, action: Action) -> Option<State> {
-        let next = match action {
-            Action::Submit { transaction, shard } => {
-                self.on(state, shard, |crossing, purse, events| {
-                    let signed = &self.transactions[transaction];
-                    crossing.submit(purse, signed, events).is_ok()
-                })
-            }
-            Action::Cancel { transaction } => self.on(state, 0, |crossing, _, events| {
-                crossing.cancel(&self.cancels[transaction], events).is_ok()
-            }),
-            Action::LetGo { transaction, shard } => {
-                self.on(state, shard, |crossing, purse, events| {
-                    let early = self.flaw == Flaw::AbortAfterYes && crossing.epoch() == EXPIRY;
-                    if !early {
-                        crossing.let_go(purse, ShardId(0), self.ids[transaction], events);
-                    }
-                    !early
-                })
-            }
-            Action::Enter { shard } => self.on(state, shard, |crossing, _, events| {
-                crossing.epoch() == EXPIRY && crossing.enter_epoch(LATER, events).is_ok()
-            }),
-            Action::Forget { transaction, shard } => {
-                self.on(state, shard, |crossing, _, events| {
-                    crossing.forget_one(self.ids[transaction], events);
-                    !events.is_empty()
-                })
-            }
-            Action::Transfer => self.on(state, 2, |crossing, purse, _| {
-                if crossing.sent_ever(ShardId(1), GOLD) > 0 {
-                    return false;
-                }
-                let transfer = Verified::<Transfer>::authorised(Transfer {
-                    payer: account(2),
-                    destination: ShardId(1),
-                    account: account(1),
-                    asset: GOLD,
-                    amount: 1,
-                    reference: Hash32([1; 32]),
-                    post: false,
-                });
-                let debited = crossing.transfer(purse, &transfer).is_ok();
-                debited && crossing.seal(purse, Height(1)).is_ok()
-            }),
-            Action::Deliver { from, to, sequence } => self.deliver(state, from, to, sequence),
+        let next = if let Action::Deliver { from, to, sequence } = action {
+            self.deliver(state, from, to, sequence)?
+        } else {
+            let mut next = state.clone();
+            let node = &mut next.nodes[usize::from(action.actor())];
+            *node = node
+                .after
+                .get(Step::Own(action), || self.own(node, action))?;
+            next
         };
-        next.filter(|next| next != state)
+        (next != *state).then_some(next)
     }
 
     fn properties(&self) -> Vec<Property<Self>> {

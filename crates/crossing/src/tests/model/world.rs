@@ -1,13 +1,13 @@
 //! The world that is explored: three shards, two transactions, a transfer, a client and relayers.
 
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use quorate_types::{Epoch, Hash32, Height, ShardId};
 
-use super::super::bench::{cancel, network, sign, transaction};
+use super::super::bench::{GOLD, cancel, network, sign, transaction};
 use super::explore::Graph;
+use super::memo::Memo;
 use super::purse::Purse;
 use super::seen::Seen;
 use super::state::{Key, Node, State, Summary};
@@ -56,8 +56,6 @@ impl Limits {
     };
 }
 
-type Memory = BTreeMap<Vec<u8>, (Arc<Arrival>, u64)>;
-
 pub(super) struct World {
     pub(super) limits: Limits,
     pub(super) flaw: Flaw,
@@ -66,7 +64,11 @@ pub(super) struct World {
     pub(super) cancels: Vec<Verified<Cancel>>,
     pub(super) ids: Vec<AtomicId>,
     /// Messages as they are read, with a hash of what they say.
-    memory: Mutex<Memory>,
+    memory: Memo<Vec<u8>, (Arc<Arrival>, u64)>,
+    /// By a hash of all that is in them.
+    nodes: Memo<u64, &'static Node>,
+    /// The promise about money that is broken, by the shards' [`Node::money`].
+    pub(super) audits: Memo<u64, Option<String>>,
 }
 
 impl World {
@@ -106,7 +108,9 @@ impl World {
             transactions: signed.iter().map(check).collect(),
             cancels: cancels.collect(),
             ids: signed.iter().map(SignedAtomic::id).collect(),
-            memory: Mutex::default(),
+            memory: Memo::new(),
+            nodes: Memo::new(),
+            audits: Memo::new(),
         }
     }
 
@@ -125,19 +129,15 @@ impl World {
         sequence: u64,
         parcel: &Parcel,
     ) -> (Arc<Arrival>, u64) {
-        let mut memory = self.memory.lock().expect("no panic while locked");
-        if let Some(known) = memory.get(&parcel.message) {
-            return known.clone();
-        }
-        let arrival = Arrival::read(&self.network, head, sequence, parcel.clone()).unwrap();
-        let message: Message = quorate_types::Decode::from_bytes(&parcel.message).unwrap();
-        let mut body = message.body;
-        if let Body::Vote(vote) = &mut body {
-            vote.epoch = Epoch(0);
-        }
-        let code = (hash(0, &(body, &parcel.credits)), Arc::new(arrival));
-        memory.insert(parcel.message.clone(), (Arc::clone(&code.1), code.0));
-        (code.1, code.0)
+        self.memory.get(parcel.message.clone(), || {
+            let arrival = Arrival::read(&self.network, head, sequence, parcel.clone()).unwrap();
+            let message: Message = quorate_types::Decode::from_bytes(&parcel.message).unwrap();
+            let mut body = message.body;
+            if let Body::Vote(vote) = &mut body {
+                vote.epoch = Epoch(0);
+            }
+            (Arc::new(arrival), hash(0, &(body, &parcel.credits)))
+        })
     }
 
     fn head(from: usize, to: usize) -> ChannelHead {
@@ -151,7 +151,14 @@ impl World {
     }
 
     /// A node after it changed.
-    pub(super) fn node(&self, crossing: Crossing, purse: Purse, seen: Seen) -> Arc<Node> {
+    pub(super) fn node(&self, crossing: Crossing, purse: Purse, seen: Seen) -> &'static Node {
+        let whole = hash(1, &(&crossing, &purse, &seen));
+        self.nodes.get(whole, || {
+            Box::leak(Box::new(self.new_node(crossing, purse, seen, whole)))
+        })
+    }
+
+    fn new_node(&self, crossing: Crossing, purse: Purse, seen: Seen, whole: u64) -> Node {
         let own = usize::try_from(crossing.shard().0).expect("few");
         let shards = usize::try_from(self.network.shards).expect("few");
         let mut channels: Vec<Vec<u64>> = Vec::new();
@@ -175,18 +182,21 @@ impl World {
             crossing.book(),
             channels,
         );
-        let whole = if self.limits.whole {
-            hash(1, &(&crossing, &seen))
-        } else {
-            0
-        };
-        let print = (hash(2, &matters), whole);
-        Arc::new(Node {
+        let print = (hash(2, &matters), if self.limits.whole { whole } else { 0 });
+        let money = (
+            crossing.held_by_votes(GOLD),
+            purse.held,
+            crossing.supply(&purse),
+        );
+        Node {
             crossing,
             purse,
             seen,
             print,
-        })
+            money: hash(3, &money),
+            after: Memo::new(),
+            bundles: Memo::new(),
+        }
     }
 }
 
