@@ -254,10 +254,12 @@ proptest! {
     }
 }
 
-/// Of a hundred fixed DAGs, how many expose `mutation`, and what the others decide.
-fn hundred(leading: Leading, mutation: Option<Mutation>) -> (usize, Decided) {
-    let (mut wrong, mut sum) = (0, Decided::default());
-    for seed in 0..100 {
+/// What each of a hundred fixed DAGs decides, unless it exposes `mutation`.
+fn hundred(
+    leading: Leading,
+    mutation: Option<Mutation>,
+) -> impl Iterator<Item = Result<Decided, TestCaseError>> {
+    (0..100).map(move |seed| {
         let shape = Shape {
             seed,
             leading,
@@ -269,16 +271,8 @@ fn hundred(leading: Leading, mutation: Option<Mutation>) -> (usize, Decided) {
             lazy: 3,
             sparse: 6,
         };
-        let Ok(decided) = compare(shape, mutation) else {
-            wrong += 1;
-            continue;
-        };
-        sum.direct_commits += decided.direct_commits;
-        sum.direct_skips += decided.direct_skips;
-        sum.indirect_commits += decided.indirect_commits;
-        sum.indirect_skips += decided.indirect_skips;
-    }
-    (wrong, sum)
+        compare(shape, mutation)
+    })
 }
 
 #[test]
@@ -289,14 +283,20 @@ fn random_dags_decide_in_every_way_and_expose_each_mutant() {
 }
 
 fn decide_in_every_way_and_expose_each_mutant(leading: Leading) {
-    let (wrong, decided) = hundred(leading, None);
-    assert_eq!(wrong, 0);
+    let mut sum = Decided::default();
+    for decided in hundred(leading, None) {
+        let decided = decided.expect("the engine agrees with the model");
+        sum.direct_commits += decided.direct_commits;
+        sum.direct_skips += decided.direct_skips;
+        sum.indirect_commits += decided.indirect_commits;
+        sum.indirect_skips += decided.indirect_skips;
+    }
     let Decided {
         direct_commits,
         direct_skips,
         indirect_commits,
         indirect_skips,
-    } = decided;
+    } = sum;
     let kinds = [
         direct_commits,
         direct_skips,
@@ -305,7 +305,7 @@ fn decide_in_every_way_and_expose_each_mutant(leading: Leading) {
     ];
     assert!(
         kinds.iter().all(|count| *count > 10),
-        "{leading:?}: {decided:?}"
+        "{leading:?}: {sum:?}"
     );
     let mut mutations = vec![
         Mutation::CertificateBelowQuorum,
@@ -316,8 +316,9 @@ fn decide_in_every_way_and_expose_each_mutant(leading: Leading) {
         mutations.push(Mutation::VoteBetweenTwins);
     }
     for mutation in mutations {
-        let found = hundred(leading, Some(mutation)).0;
-        assert!(found > 0, "{leading:?}: {mutation:?}");
+        let found = hundred(leading, Some(mutation)).position(|decided| decided.is_err());
+        assert!(found.is_some(), "{leading:?}: {mutation:?}");
+        println!("{leading:?}: {mutation:?} in seed {found:?}");
     }
 }
 

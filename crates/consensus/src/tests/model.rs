@@ -4,7 +4,7 @@ mod all;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_types::{Block, BlockRef, Round, ValidatorIndex};
+use quorate_types::{Block, BlockId, BlockRef, Round, ValidatorIndex};
 
 use crate::Leading;
 
@@ -69,9 +69,9 @@ impl Model<'_> {
         let mut blocks = Vec::new();
         for leader in leaders {
             let mut ancestors = BTreeSet::new();
-            self.ancestors(leader, &mut ancestors);
+            self.ancestors(leader, least, &mut ancestors);
             let ancestors = ancestors.into_iter();
-            blocks.extend(ancestors.filter(|block| block.round >= least && done.insert(*block)));
+            blocks.extend(ancestors.filter(|block| done.insert(*block)));
         }
         let parents = self.blocks[leader].parents().iter();
         let mut times: Vec<u64> = parents
@@ -128,7 +128,13 @@ impl Model<'_> {
     }
 
     fn at(&self, round: Round) -> impl Iterator<Item = &BlockRef> {
-        self.blocks.keys().filter(move |block| block.round == round)
+        let first = |round| BlockRef {
+            round,
+            author: ValidatorIndex(0),
+            id: BlockId([0; 32]),
+        };
+        let blocks = self.blocks.range(first(round)..first(round.next()));
+        blocks.map(|(block, _)| block)
     }
 
     fn support(&self, from: &BlockRef, round: Round, author: ValidatorIndex) -> Option<BlockRef> {
@@ -179,7 +185,7 @@ impl Model<'_> {
 
     fn indirect(&self, anchor: BlockRef, round: Round, author: ValidatorIndex) -> Decision {
         let mut ancestors = BTreeSet::new();
-        self.ancestors(&anchor, &mut ancestors);
+        self.ancestors(&anchor, round, &mut ancestors);
         let candidates = self.at(round).filter(|block| block.author == author);
         for leader in candidates {
             let mut certifiers = self.at(round.forward(self.wave - 1));
@@ -190,12 +196,15 @@ impl Model<'_> {
         Decision::Skip
     }
 
-    fn ancestors(&self, block: &BlockRef, found: &mut BTreeSet<BlockRef>) {
-        if let Some(block) = self.blocks.get(block)
-            && found.insert(block.reference())
+    /// Finds a block and its ancestors, down to the round `least`.
+    fn ancestors(&self, block: &BlockRef, least: Round, found: &mut BTreeSet<BlockRef>) {
+        if block.round >= least
+            && !found.contains(block)
+            && let Some(whole) = self.blocks.get(block)
         {
-            for parent in block.parents() {
-                self.ancestors(parent, found);
+            found.insert(*block);
+            for parent in whole.parents() {
+                self.ancestors(parent, least, found);
             }
         }
     }

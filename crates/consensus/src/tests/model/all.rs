@@ -6,9 +6,14 @@ use quorate_types::{BlockRef, Round, ValidatorIndex};
 
 use super::{Decision, Model};
 
+/// A slot that a coin draws, and what is decided of it.
+type Drawn = ((Round, ValidatorIndex), Decision);
+
 impl Model<'_> {
     /// The committed leaders of all rounds that are decided.
     pub(super) fn rounds_of_all(&self) -> Vec<Vec<BlockRef>> {
+        let drawn = self.slots();
+        let drawn: Vec<Drawn> = drawn.iter().copied().zip(self.decisions(&drawn)).collect();
         let mut rounds: Vec<Vec<BlockRef>> = Vec::new();
         for round in (1..).map(Round) {
             let first = u16::try_from(round.0 % u64::from(self.size)).expect("below the size");
@@ -20,7 +25,9 @@ impl Model<'_> {
             };
             let authors = (first..self.size).chain(0..first).map(ValidatorIndex);
             let authors = authors.filter(leads);
-            let slots: Vec<Decision> = authors.map(|author| self.slot(round, author)).collect();
+            let slots: Vec<Decision> = authors
+                .map(|author| self.slot(round, author, &drawn))
+                .collect();
             if slots.contains(&Decision::Undecided) {
                 break;
             }
@@ -33,7 +40,7 @@ impl Model<'_> {
         rounds
     }
 
-    fn slot(&self, round: Round, author: ValidatorIndex) -> Decision {
+    fn slot(&self, round: Round, author: ValidatorIndex, drawn: &[Drawn]) -> Decision {
         let is_by = |block: &&BlockRef| block.author == author;
         let candidates: Vec<&BlockRef> = self.at(round).filter(is_by).collect();
         let authors = |blocks: Vec<&BlockRef>| {
@@ -41,8 +48,9 @@ impl Model<'_> {
             authors.collect::<BTreeSet<_>>().len()
         };
         for &leader in &candidates {
-            let proofs = [self.seals(leader), self.certificates(leader)];
-            if proofs.into_iter().any(|by| authors(by) >= self.quorum) {
+            if authors(self.seals(leader)) >= self.quorum
+                || authors(self.certificates(leader)) >= self.quorum
+            {
                 return Decision::Commit(*leader);
             }
         }
@@ -51,11 +59,11 @@ impl Model<'_> {
         if authors(against.collect()) >= self.quorum {
             return Decision::Skip;
         }
-        let Some(anchor) = self.anchor(round.forward(4)) else {
+        let Some(anchor) = self.anchor(round.forward(4), drawn) else {
             return Decision::Undecided;
         };
         let mut below = BTreeSet::new();
-        self.ancestors(&anchor, &mut below);
+        self.ancestors(&anchor, round, &mut below);
         let committed = candidates.into_iter().find(|leader| {
             let proofs = [self.seals(leader), self.certificates(leader)].concat();
             proofs.iter().any(|block| below.contains(*block))
@@ -80,13 +88,12 @@ impl Model<'_> {
 
     /// Blocks three rounds above a quorum of whose parents have it, and no other block of its slot, as an ancestor.
     fn certificates(&self, leader: &BlockRef) -> Vec<&BlockRef> {
-        let votes = |block: &&BlockRef| {
-            block.round == leader.round.forward(2)
-                && self.reached(block, leader.round, leader.author) == [*leader]
-        };
+        let votes =
+            |block: &&BlockRef| self.reached(block, leader.round, leader.author) == [*leader];
+        let votes: Vec<&BlockRef> = self.at(leader.round.forward(2)).filter(votes).collect();
         let certifies = |block: &&BlockRef| {
             let parents = self.blocks[*block].parents().iter();
-            parents.filter(votes).count() >= self.quorum
+            parents.filter(|parent| votes.contains(parent)).count() >= self.quorum
         };
         self.at(leader.round.forward(3)).filter(certifies).collect()
     }
@@ -94,20 +101,17 @@ impl Model<'_> {
     /// The blocks of a slot that are ancestors of a block.
     fn reached(&self, from: &BlockRef, round: Round, author: ValidatorIndex) -> Vec<BlockRef> {
         let mut ancestors = BTreeSet::new();
-        self.ancestors(from, &mut ancestors);
+        self.ancestors(from, round, &mut ancestors);
         let is_in = |block: &BlockRef| (block.round, block.author) == (round, author);
         ancestors.into_iter().filter(is_in).collect()
     }
 
     /// The first slot from a round on that a coin draws and that is not skipped, if it is committed.
-    fn anchor(&self, from: Round) -> Option<BlockRef> {
-        let slots = self.slots();
-        let decisions = self.decisions(&slots);
-        let named: Vec<_> = slots.iter().zip(decisions).collect();
+    fn anchor(&self, from: Round, drawn: &[Drawn]) -> Option<BlockRef> {
         for round in (from.0..).map(Round) {
             // A round whose coin is not known has undecided slots.
             self.leaders.get(&round)?;
-            let of_round = named.iter().filter(|((at, _), _)| *at == round);
+            let of_round = drawn.iter().filter(|((at, _), _)| *at == round);
             let first = of_round
                 .map(|(_, decision)| *decision)
                 .find(|decision| *decision != Decision::Skip);
