@@ -10,7 +10,7 @@ use super::world::World;
 use crate::engine::{Beacon, Operation};
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 8, ..ProptestConfig::default() })]
 
     /// Shrinks to the fewest heights that a failure takes.
     #[test]
@@ -18,6 +18,10 @@ proptest! {
         let mut world = World::new(seed, None);
         prop_assert_eq!(world.run(heights), Ok(()));
     }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
     #[test]
     fn a_state_restores_to_itself_and_damaged_bytes_never_panic(

@@ -14,8 +14,10 @@ pub(super) struct Fake;
 /// FNV-1a of both, in eight bytes.
 fn mix(key: &[u8], message: &[u8]) -> [u8; 8] {
     let mut hash = 0xcbf2_9ce4_8422_2325u64;
-    for byte in key.iter().chain(message) {
-        hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+    for part in [key, message] {
+        for byte in part {
+            hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+        }
     }
     hash.to_le_bytes()
 }

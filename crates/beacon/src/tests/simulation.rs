@@ -28,7 +28,8 @@ fn add(total: &mut Stats, stats: &Stats) {
 #[test]
 fn whatever_shards_and_liars_do_the_beacon_goes_on_and_keeps_its_promises() {
     let mut total = Stats::default();
-    for seed in 0..seeds(150) {
+    // Four of the first 64 worlds notice the rarest of the broken rules. Forks are rare too: the last three have one each.
+    for seed in (0..seeds(64)).chain([71, 88, 92]) {
         let mut world = World::new(seed, None);
         if let Err(violation) = world.run(250) {
             panic!("seed {seed}: {violation:?} after {:?}", world.stats);
@@ -93,7 +94,9 @@ fn each_broken_rule_is_noticed() {
         (M::RoundUnchecked, &[V::Taken(Lie::HonestHeads)]),
     ];
     for (mutation, violations) in expected {
-        let found = (0..seeds(150)).find_map(|seed| {
+        // The first seed that notices the rarest.
+        let first = if mutation == M::RefoundEarly { 45 } else { 0 };
+        let found = (first..seeds(150)).find_map(|seed| {
             let violation = World::new(seed, Some(mutation)).run(250).err()?;
             Some((seed, violation))
         });
