@@ -1,6 +1,7 @@
 //! Dealings: honest ones are valid, and nothing else is.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
@@ -377,8 +378,12 @@ proptest! {
 
     #[test]
     fn no_bit_can_be_flipped(place: usize, bit in 0..8) {
-        let setup = Members::new(4, &[3]);
-        let mut bytes = setup.deal(&[None], 6);
+        static DEALT: LazyLock<(Members, Vec<u8>)> = LazyLock::new(|| {
+            let setup = Members::new(4, &[3]);
+            let bytes = setup.deal(&[None], 6);
+            (setup, bytes)
+        });
+        let (setup, mut bytes) = (&DEALT.0, DEALT.1.clone());
         let at = place % bytes.len();
         bytes[at] ^= 1u8 << bit;
         prop_assert!(setup.validate(&[None], &bytes).is_err());

@@ -99,7 +99,36 @@ fn chain(hash: Blake3, parts: &[&[u8]]) -> Blake3 {
 }
 
 fn power(base: Scalar, exponent: usize) -> Scalar {
-    base.pow(&[exponent as u64, 0, 0, 0])
+    base.pow_vartime(&[exponent as u64, 0, 0, 0])
+}
+
+/// The sum of points, each times its factor: four bits of all factors at a time.
+fn combine(terms: impl Iterator<Item = (G1Projective, Scalar)>) -> G1Projective {
+    let terms: Vec<_> = terms
+        .map(|(point, factor)| (point, factor.to_bytes()))
+        .collect();
+    let mut sum = G1Projective::identity();
+    for place in (0..64).rev() {
+        let mut by_digit = [G1Projective::identity(); 16];
+        for (point, factor) in &terms {
+            by_digit[usize::from(factor[place / 2] >> (place % 2 * 4) & 15)] += point;
+        }
+        sum = sum.double().double().double().double();
+        // Those with the digit d are added d times.
+        let mut above = G1Projective::identity();
+        for points in by_digit[1..].iter().rev() {
+            above += points;
+            sum += above;
+        }
+    }
+    sum
+}
+
+/// The sum of points, the j-th times 2^(16 j).
+fn unchunk(chunks: &[G1Projective]) -> G1Projective {
+    let shift = |sum: G1Projective| (0..16).fold(sum, |sum, _| sum.double());
+    let from_top = chunks.iter().rev();
+    from_top.fold(G1Projective::identity(), |sum, chunk| shift(sum) + chunk)
 }
 
 /// The equations that do not hold, by their numbers in the module's text.
@@ -136,12 +165,12 @@ fn failing(thresholds: &[u16], keys: &[EncryptionKey], bytes: &[u8]) -> BTreeSet
         start(DomainTag::PvssSharing),
         &[parts.f, parts.a_masks, parts.x],
     ));
+    let powers: Vec<Scalar> = (1..=128).map(|i| power(x, i)).collect();
     let e = |k: usize, c: usize| -> Scalar {
         let row = &bits[(k * columns + c) * 16..][..16];
         let chosen = (0..128).filter(|i| row[i / 8] >> (i % 8) & 1 == 1);
-        chosen.map(|i| power(x, i + 1)).sum()
+        chosen.map(|i| powers[i]).sum()
     };
-    let base = |j: usize| power(Scalar::from(1 << 16), j);
 
     // Points and numbers.
     let (g1, g2) = (G1Projective::generator(), G2Projective::generator());
@@ -177,32 +206,26 @@ fn failing(thresholds: &[u16], keys: &[EncryptionKey], bytes: &[u8]) -> BTreeSet
         .map(|k| (0..columns).map(|c| e(k, c)).collect())
         .collect();
     for k in 0..n {
-        let sum: G1Projective = (0..columns).map(|c| r[c] * chosen[k][c]).sum();
+        let sum = combine((0..columns).map(|c| (r[c], chosen[k][c])));
         check(1, sum + d[k + 1] == g1 * t[k]);
     }
-    let sum: G1Projective = (0..128).map(|i| b[i] * power(x, i + 1)).sum();
+    let sum = combine((0..128).map(|i| (b[i], powers[i])));
     check(2, sum + d[0] == g1 * t0);
-    let chunks: G1Projective = (0..n * columns)
-        .map(|at| c[at] * chosen[at / columns][at % columns])
-        .sum();
-    let blinds: G1Projective = (0..128).map(|i| g[i] * power(x, i + 1)).sum();
+    let chunks = combine((0..n * columns).map(|at| (c[at], chosen[at / columns][at % columns])));
+    let blinds = combine((0..128).map(|i| (g[i], powers[i])));
     let masks: G1Projective = (0..n).map(|k| keys[k] * t[k]).sum();
     let sums: Scalar = z
         .enumerate()
-        .map(|(i, z)| Scalar::from(z) * power(x, i + 1))
+        .map(|(i, z)| Scalar::from(z) * powers[i])
         .sum();
     check(3, chunks + blinds + y == masks + y0 * t0 + g1 * sums);
     for lane in 0..lanes {
-        let randomness: G1Projective = (0..16).map(|j| r[16 * lane + j] * base(j)).sum();
+        let randomness = unchunk(&r[16 * lane..][..16]);
         check(4, randomness * w + f[lane] == g1 * a[lane]);
         let row = &v[lane * (n + 1)..][..n + 1];
         let mixed: G2Projective = (1..=n).map(|k| row[k] * power(u, k)).sum();
         check(5, mixed * w + a_masks[lane] == g2 * b_responses[lane]);
-        let share = |k: usize| -> G1Projective {
-            (0..16)
-                .map(|j| c[k * columns + 16 * lane + j] * base(j))
-                .sum()
-        };
+        let share = |k: usize| unchunk(&c[k * columns + 16 * lane..][..16]);
         let mixed: G1Projective = (0..n).map(|k| share(k) * power(u, k + 1)).sum();
         let mixed_key: G1Projective = (0..n).map(|k| keys[k] * power(u, k + 1)).sum();
         check(
