@@ -90,6 +90,7 @@ impl MemberSet {
     /// The members, ascending.
     pub fn iter(self) -> impl Iterator<Item = ValidatorIndex> {
         (0..MEMBERS_MAX)
+            .take((u128::BITS - self.0.leading_zeros()) as usize)
             .map(ValidatorIndex)
             .filter(move |member| self.contains(*member))
     }
