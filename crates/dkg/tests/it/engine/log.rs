@@ -10,17 +10,31 @@ pub(crate) struct Log {
     pub(crate) records: Vec<Record>,
     /// How many entries survive a crash; peers see no others.
     pub(crate) durable: usize,
+    /// Where the messages are among the entries.
+    messages: Vec<usize>,
 }
 
 impl Log {
     pub(crate) fn append(&mut self, record: Record) {
         let again = Record::from_bytes(&record.to_bytes());
         assert_eq!(again.as_ref(), Ok(&record), "what is stored can be read");
+        if matches!(record, Record::Outgoing(_)) {
+            self.messages.push(self.records.len());
+        }
         self.records.push(record);
     }
 
     pub(crate) fn crash(&mut self) {
         self.records.truncate(self.durable);
+        self.messages.retain(|at| *at < self.durable);
+    }
+
+    /// The message at this position of the outbox.
+    pub(crate) fn message(&self, position: usize) -> Option<&Message> {
+        match self.records[..self.durable].get(*self.messages.get(position)?) {
+            Some(Record::Outgoing(message)) => Some(message),
+            _ => None,
+        }
     }
 
     /// The messages that peers see.

@@ -208,7 +208,7 @@ impl<W: Work> World<W> {
         }
         let next = usize::try_from(reader.engine.next_position(from)).unwrap();
         match &self.members[from.position()] {
-            Some(member) => member.log.outbox().nth(next).cloned(),
+            Some(member) => member.log.message(next).cloned(),
             None => self.liars[&from].outbox_to(to).get(next).cloned(),
         }
     }
@@ -334,10 +334,10 @@ impl<W: Work> World<W> {
 
 /// A log that lost all but its first `count` entries.
 pub(crate) fn prefix(log: &Log, count: usize) -> Log {
-    Log {
-        records: log.records[..count].to_vec(),
-        durable: count,
-    }
+    let mut prefix = log.clone();
+    prefix.durable = count;
+    prefix.crash();
+    prefix
 }
 
 /// Whether an entry is a message.

@@ -7,6 +7,7 @@ use quorate_crypto::{CombineError, ShareSecret, SignatureError};
 use quorate_dkg::reshare::{HandoverError, Ignored, NotAReshare, Ordered, ReadyError, Reshare};
 use quorate_dkg::{
     DealFault, DealerEvidence, DealingFault, Purpose, SignedDealing, Transcript, TranscriptError,
+    VerifiedTranscript,
 };
 use quorate_types::{Decode, Encode, ThresholdKey, ValidatorIndex};
 
@@ -17,6 +18,8 @@ struct Committee {
     people: People,
     shares: Vec<ShareSecret>,
     transcript: Transcript,
+    /// The same, from its bytes.
+    verified: VerifiedTranscript,
 }
 
 impl Committee {
@@ -36,12 +39,13 @@ impl Committee {
             people,
             shares,
             transcript,
+            verified,
         }
     }
 
     /// Hands the key over to `people`, by the dealings of `dealers` in that order.
     fn hand_over(&self, people: People, dealers: &[usize]) -> Self {
-        let previous = self.transcript.verify(&Sequential).unwrap().as_previous();
+        let previous = self.verified.as_previous();
         let handing = Handing {
             ceremony: people.ceremony(Purpose::Reshare { previous }, 0),
             old: &self.people,
@@ -68,16 +72,17 @@ impl Committee {
             handover.complete(&ready).unwrap(),
             "one certificate"
         );
+        let read = Transcript::from_bytes(&transcript.to_bytes()).unwrap();
         Self {
             people,
             shares,
             transcript,
+            verified: read.verify(&Sequential).unwrap(),
         }
     }
 
     /// The group signature of the members at these positions, if they are enough.
     fn sign(&self, members: impl Iterator<Item = usize>) -> bool {
-        let verified = self.transcript.verify(&Sequential).unwrap();
         let message = b"after the hand-over";
         let shares: Vec<_> = (0..)
             .zip(members)
@@ -86,7 +91,7 @@ impl Committee {
                 (index, self.shares[member].sign_share(message))
             })
             .collect();
-        verified.public().combine(message, &shares).is_ok()
+        self.verified.public().combine(message, &shares).is_ok()
     }
 }
 
@@ -99,9 +104,7 @@ fn four_to_seven_to_five_to_a_refresh_keep_the_group_key() {
     let refreshed = five.hand_over(People::new([16, 10, 20, 21, 12], 3), &[0, 1, 2, 4]);
     let group = four.transcript.keys.group;
     for committee in [&seven, &five, &refreshed] {
-        let bytes = committee.transcript.to_bytes();
-        let verified = Transcript::from_bytes(&bytes).unwrap().verify(&Sequential);
-        assert_eq!(verified.unwrap().keys().group, group);
+        assert_eq!(committee.verified.keys().group, group);
         let size = committee.shares.len();
         let quorum = usize::from(committee.transcript.definition.quorum);
         for first in 0..size {

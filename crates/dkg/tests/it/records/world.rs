@@ -1,6 +1,7 @@
 //! Members, ceremonies and whole transcripts from seeds.
 
-use std::sync::{Arc, LazyLock};
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock, Mutex, OnceLock};
 
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
@@ -11,13 +12,29 @@ use quorate_dkg::{
     Addition, Ceremony, Definition, Enrolment, HIGH, Previous, Purpose, SignedDealing, Transcript,
     transcript_hash,
 };
-use quorate_types::{DomainTag, Signature, ValidatorIndex};
+use quorate_types::{CeremonyId, DomainTag, Signature, ValidatorIndex};
 
 /// The table of chunks, which takes some hundredths of a second to make.
 pub(crate) static TABLE: LazyLock<ChunkTable> = LazyLock::new(ChunkTable::new);
 
 pub(crate) fn rng(seed: u64) -> ChaCha20Rng {
     ChaCha20Rng::seed_from_u64(seed)
+}
+
+/// The honest dealing of a ceremony's dealer, made once for all tests.
+fn deal(
+    ceremony: &Ceremony,
+    dealer: usize,
+    people: &People,
+    share: Option<&ShareSecret>,
+) -> SignedDealing {
+    type Made = BTreeMap<(CeremonyId, usize), Arc<OnceLock<SignedDealing>>>;
+    static MADE: Mutex<Made> = Mutex::new(BTreeMap::new());
+    let place = (ceremony.id(), dealer);
+    let made = Arc::clone(MADE.lock().unwrap().entry(place).or_default());
+    let identity = &people.0[dealer].identity;
+    let make = || SignedDealing::deal(ceremony, identity, share, &mut rng(dealer as u64)).unwrap();
+    made.get_or_init(make).clone()
 }
 
 /// Whoever takes part: all secrets.
@@ -80,8 +97,7 @@ impl People {
 
     /// The dealing of one dealer of a fresh key.
     pub(crate) fn deal(&self, ceremony: &Ceremony, dealer: usize) -> SignedDealing {
-        let identity = &self.0[dealer].identity;
-        SignedDealing::deal(ceremony, identity, None, &mut rng(dealer as u64)).unwrap()
+        deal(ceremony, dealer, self, None)
     }
 
     /// A ceremony for a fresh key in which the members in `dealers` deal, and the first quorum signs.
@@ -177,9 +193,7 @@ pub(crate) struct Handing<'a> {
 impl Handing<'_> {
     /// An old member's dealing.
     pub(crate) fn deal(&self, dealer: usize) -> SignedDealing {
-        let identity = &self.old.0[dealer].identity;
-        let share = Some(&self.shares[dealer]);
-        SignedDealing::deal(&self.ceremony, identity, share, &mut rng(dealer as u64)).unwrap()
+        deal(&self.ceremony, dealer, self.old, Some(&self.shares[dealer]))
     }
 
     /// The list of these dealers' dealings, all of which count.
