@@ -7,9 +7,9 @@ use chacha20::rand_core::SeedableRng;
 use quorate_beacon::{
     BeaconError, Departure, DrawnSeats, Operation, Phase, Registration, Report, Succession,
 };
+use quorate_crypto::IdentitySecret;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_crypto::pvss::EncryptionSecret;
-use quorate_crypto::{IdentitySecret, ThresholdPublic};
 use quorate_ledger::{BeaconAdmission, BeaconRefusal, Execution, Ledger};
 use quorate_types::{
     BeaconGenesis, BeaconRules, CeremonyId, Certificate, Committee, Deal, Decode, DomainTag, Duty,
@@ -19,7 +19,7 @@ use quorate_types::{
     StateKey, StateProof, TermStart, ValidatorIndex, leaf_hash,
 };
 
-use crate::support::{block, codes, commit, genesis};
+use crate::support::{block, codes, commit, genesis, sign_as_group};
 
 const SHARDS: [ShardId; 2] = [ShardId(1), ShardId(2)];
 
@@ -37,15 +37,6 @@ pub(crate) struct World {
     pub(crate) ledger: Ledger,
     stored: BTreeMap<StateKey, Vec<u8>>,
     last: Option<Execution>,
-}
-
-fn sign_as_group(dealt: &Dealt, message: &[u8]) -> Signature {
-    let keys = ThresholdPublic::parse(&dealt.group, &dealt.shares_public, 3).unwrap();
-    let shares = [0u16, 1, 2].map(|index| {
-        let secret = &dealt.secrets[usize::from(index)];
-        (ValidatorIndex(index), secret.sign_share(message))
-    });
-    keys.combine(message, &shares).unwrap().signature
 }
 
 /// Members with the shares of one key, in the order given.

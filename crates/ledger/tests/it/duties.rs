@@ -8,7 +8,7 @@ use std::sync::Arc;
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
 use quorate_crypto::dealer::deal;
-use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
+use quorate_crypto::pvss::EncryptionSecret;
 use quorate_crypto::{IdentitySecret, ShareSecret, ThresholdPublic};
 use quorate_ledger::duties::record::{Ceremony, piece};
 use quorate_ledger::duties::{Case, Owed, Pieces, ceremony, owed};
@@ -18,7 +18,7 @@ use quorate_types::{
     IdentitySignature, Ready, RejectCode, RulesNumber, Seats, Signature, StateKey, ValidatorIndex,
 };
 
-use crate::support::{Person, block, codes, commit, genesis};
+use crate::support::{Person, TABLE, block, codes, commit, genesis};
 
 /// Somebody who may sit.
 struct Candidate {
@@ -38,7 +38,6 @@ struct World {
     /// By identity.
     people: BTreeMap<IdentityKey, Candidate>,
     sitting: Committee,
-    table: ChunkTable,
     rng: ChaCha20Rng,
     sequence: u64,
     stored: BTreeMap<StateKey, Vec<u8>>,
@@ -80,7 +79,6 @@ impl World {
             sitting: genesis.committee().unwrap(),
             genesis,
             people,
-            table: ChunkTable::new(),
             rng,
             sequence: 0,
             stored: BTreeMap::new(),
@@ -184,7 +182,7 @@ impl World {
                 let sum = case.sum(&state, &ceremony).unwrap();
                 let person = self.people.get_mut(&own).unwrap();
                 let secret = person.encryption.as_ref().unwrap();
-                let share = sum.recover(case.terms(), secret, member, &self.table);
+                let share = sum.recover(case.terms(), secret, member, &TABLE);
                 let share = person.next.insert(share.unwrap().share);
                 vec![Duty::Ready(Ready {
                     ceremony: ceremony.id,
@@ -277,7 +275,7 @@ impl World {
             let person = self.people.get_mut(&identity).unwrap();
             if person.share.is_none() {
                 let secret = person.encryption.as_ref().unwrap();
-                let share = sum.recover(case.terms(), secret, index, &self.table);
+                let share = sum.recover(case.terms(), secret, index, &TABLE);
                 person.share = Some(share.unwrap().share);
             }
         }

@@ -4,7 +4,7 @@ use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
 use quorate_beacon::{Answer, DrawnSeats, Operation, Phase};
 use quorate_crossing::{AtomicTransaction, CreditLeg, DebitLeg, Participant};
-use quorate_crypto::pvss::{ChunkTable, EncryptionSecret};
+use quorate_crypto::pvss::EncryptionSecret;
 use quorate_ledger::duties::record::Ceremony;
 use quorate_ledger::duties::vacant::{OfShard, founded};
 use quorate_ledger::duties::{Case, ceremony, epochs, owed_to_lost};
@@ -18,7 +18,7 @@ use quorate_types::{
 
 use crate::beacon::{World, world};
 use crate::shards::atomic::sign;
-use crate::support::{GOLD, Person, block, codes, commit, creation, transaction};
+use crate::support::{GOLD, Person, TABLE, block, codes, commit, creation, transaction};
 
 const LOST: ShardId = ShardId(1);
 const OTHER: ShardId = ShardId(2);
@@ -180,11 +180,10 @@ fn a_lost_shards_next_committee_gets_its_key_on_the_beacons_log() {
         let state = world.ledger.snapshot();
         case.sum(&OfShard(&state, LOST), &ceremony).unwrap()
     };
-    let table = ChunkTable::new();
     for (index, seat) in (0..3).map(ValidatorIndex).zip(&ceremony.seats) {
         assert_eq!(founded(&world.ledger.snapshot(), LOST, seats.drawn), None);
         let secret = secrets.iter().find(|it| it.public() == seat.encryption_key);
-        let share = sum.recover(case.terms(), secret.unwrap(), index, &table);
+        let share = sum.recover(case.terms(), secret.unwrap(), index, &TABLE);
         let ready = Ready {
             ceremony: ceremony.id,
             rules: RulesNumber::NEWEST,
@@ -211,7 +210,8 @@ fn a_lost_shards_next_committee_gets_its_key_on_the_beacons_log() {
     };
     let entry = (LastUsed::key(LOST), &used.to_bytes()[..]);
     let (certificate, proof) = certified(&world, OTHER, 30, entry);
-    for _ in 0..200 {
+    // More than two turns.
+    for _ in 0..110 {
         pass(&mut world);
         assert_eq!(beacon.with(|beacon| beacon.key(LOST).unwrap().epoch.0), 0);
     }
@@ -222,7 +222,7 @@ fn a_lost_shards_next_committee_gets_its_key_on_the_beacons_log() {
         proof,
     }));
     assert_eq!(world.apply(&answer), None);
-    for _ in 0..200 {
+    for _ in 0..110 {
         pass(&mut world);
     }
     let key = beacon.with(|beacon| *beacon.key(LOST).unwrap());

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
 use quorate_crossing::{AtomicId, AtomicStatus, Bundle, Supply, audit};
-use quorate_crypto::ThresholdPublic;
 use quorate_crypto::dealer::{Dealt, deal};
 use quorate_ledger::{
     Admission, AdmissionError, AdmissionLimits, Execution, Ledger, Snapshot, bundle_for,
@@ -22,7 +21,9 @@ use quorate_types::{
     SignedTransaction, StateKey, Transaction, ValidatorIndex,
 };
 
-use crate::support::{FEE, FEES, GOLD, Person, block, codes, commit, genesis, run, transaction};
+use crate::support::{
+    FEE, FEES, GOLD, Person, block, codes, commit, genesis, run, sign_as_group, transaction,
+};
 
 const ONE: ShardId = ShardId(1);
 const TWO: ShardId = ShardId(2);
@@ -160,16 +161,6 @@ fn trust(state: &Snapshot, genesis: &Genesis, certificate: &Certificate) {
 fn certify(dealt: &Dealt, header: Header) -> Certificate {
     let signature = sign_as_group(dealt, &header.hash().signing_bytes());
     Certificate { header, signature }
-}
-
-fn sign_as_group(dealt: &Dealt, message: &[u8]) -> Signature {
-    let keys = ThresholdPublic::parse(&dealt.group, &dealt.shares_public, 3).unwrap();
-    let share = |index: u16| {
-        let secret = &dealt.secrets[usize::from(index)];
-        (ValidatorIndex(index), secret.sign_share(message))
-    };
-    let combined = keys.combine(message, &[share(0), share(1), share(2)]);
-    combined.unwrap().signature
 }
 
 fn deliver(other: &Shard, certificate: Certificate, bundle: Vec<u8>) -> SignedTransaction {

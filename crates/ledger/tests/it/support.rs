@@ -1,8 +1,11 @@
 //! A small chain: people with keys, their transactions, and commits that carry them.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
-use quorate_crypto::IdentitySecret;
+use quorate_crypto::bls::lagrange_at_zero;
+use quorate_crypto::dealer::Dealt;
+use quorate_crypto::pvss::ChunkTable;
+use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_ledger::{Execution, Ledger};
 use quorate_types::{
     AccountId, Allocation, AssetId, Block, BlockBuilder, BlockRef, Body, Commit, DomainTag, Encode,
@@ -17,6 +20,16 @@ pub(crate) const FEES: AssetId = AssetId(1);
 pub(crate) const GOLD: AssetId = AssetId(7);
 /// The fee.
 pub(crate) const FEE: u128 = 3;
+
+/// One table for all tests, as a program has it.
+pub(crate) static TABLE: LazyLock<ChunkTable> = LazyLock::new(ChunkTable::new);
+
+/// What any three shares of a dealer's key sign together, made with the secret that they share.
+pub(crate) fn sign_as_group(dealt: &Dealt, message: &[u8]) -> Signature {
+    let weights = lagrange_at_zero(&[0, 1, 2].map(|index| ValidatorIndex(index).into()));
+    let terms: Vec<_> = weights.unwrap().into_iter().zip(&dealt.secrets).collect();
+    ShareSecret::weighted_sum(&terms).sign_share(message)
+}
 
 /// Someone with a key and an account, sub-account 0.
 pub(crate) struct Person {
