@@ -106,39 +106,30 @@ fn divide_digit(rest: u128, digit: u128, divisor: u128) -> (u128, u128) {
 
 #[cfg(test)]
 mod tests {
-    use alloc::vec;
-    use alloc::vec::Vec;
-
     use proptest::prelude::*;
 
     use super::*;
 
-    /// The obvious model: numbers as sequences of bits, the lowest first.
-    fn bits(number: u128) -> Vec<bool> {
-        (0..128).map(|place| (number >> place) & 1 == 1).collect()
-    }
-
-    fn model_product(a: u128, b: u128) -> Vec<bool> {
-        let mut sum = vec![false; 256];
-        for (shift, _) in bits(a).iter().enumerate().filter(|(_, bit)| **bit) {
-            let mut carry = false;
-            for place in 0..256 - shift {
-                let other = place < 128 && (b >> place) & 1 == 1;
-                let at = place + shift;
-                let ones = u8::from(sum[at]) + u8::from(other) + u8::from(carry);
-                sum[at] = ones & 1 == 1;
-                carry = ones > 1;
+    /// The obvious model: shift and add, one bit at a time. The high half, and the low one.
+    fn model_product(a: u128, b: u128) -> (u128, u128) {
+        let (mut high, mut low) = (0_u128, 0_u128);
+        for place in (0..128).rev() {
+            (high, low) = ((high << 1) | (low >> 127), low << 1);
+            if (a >> place) & 1 == 1 {
+                let (sum, carry) = low.overflowing_add(b);
+                (high, low) = (high + u128::from(carry), sum);
             }
         }
-        sum
+        (high, low)
     }
 
     /// Shift and subtract, one bit at a time. `None` if the quotient has more than 128 bits.
-    fn model_divide(dividend: &[bool], divisor: u128) -> Option<(u128, u128)> {
+    fn model_divide((mut high, mut low): (u128, u128), divisor: u128) -> Option<(u128, u128)> {
         let (mut quotient, mut rest) = (0_u128, 0_u128);
-        for bit in dividend.iter().rev() {
+        for _ in 0..256 {
             let carried = rest >> 127 == 1;
-            rest = (rest << 1) | u128::from(*bit);
+            rest = (rest << 1) | (high >> 127);
+            (high, low) = ((high << 1) | (low >> 127), low << 1);
             if quotient >> 127 == 1 {
                 return None;
             }
@@ -156,7 +147,7 @@ mod tests {
             return None;
         }
         let dividend = model_product(a.unsigned_abs(), b.unsigned_abs());
-        let (quotient, rest) = model_divide(&dividend, d.unsigned_abs())?;
+        let (quotient, rest) = model_divide(dividend, d.unsigned_abs())?;
         if (a < 0) ^ (b < 0) ^ (d < 0) {
             let magnitude = quotient.checked_add(u128::from(rest > 0))?;
             0_i128.checked_sub_unsigned(magnitude)

@@ -62,21 +62,18 @@ impl State {
     /// The definition of M, term by term.
     fn surplus(&self, rows: &[Row]) -> i128 {
         let mut total = self.cash;
-        let mut worst = [i128::MAX; 2];
-        for (feed, worst) in worst.iter_mut().enumerate() {
-            let on_feed = |row: &&(&Row, &i64)| usize::try_from(row.0.feed.0).unwrap() == feed;
-            let pairs: Vec<(&Row, &i64)> = rows.iter().zip(&self.lots).collect();
-            let Some((first, _)) = pairs.iter().find(on_feed) else {
-                *worst = 0;
-                continue;
-            };
-            for scenario in 0..first.values.len() {
-                let value = pairs.iter().filter(on_feed);
-                let value = value.map(|(row, lots)| i128::from(row.values[scenario] * **lots));
-                *worst = (*worst).min(value.sum());
+        // For each feed, the value in each of its scenarios.
+        let mut values = [Vec::new(), Vec::new()];
+        for (row, lots) in rows.iter().zip(&self.lots) {
+            let values = &mut values[usize::try_from(row.feed.0).unwrap()];
+            values.resize(row.values.len(), 0);
+            for (sum, value) in values.iter_mut().zip(&row.values) {
+                *sum += i128::from(value * lots);
             }
         }
-        total += worst[0] + worst[1];
+        for values in &values {
+            total += values.iter().min().unwrap_or(&0);
+        }
         for (row, lots) in rows.iter().zip(&self.lots) {
             let add_on = &row.add_on;
             let size = lots.unsigned_abs();
@@ -125,46 +122,42 @@ impl Case {
         }
     }
 
+    /// Runs every order. Orders that have done as much of each lane must be in one state, and go on from there as one. They go on
+    /// after a failure all the same, to see every x + D.
     fn truth(&self) -> Truth {
-        let start = State::of(&self.portfolio, &self.market.rows);
-        let now = start.surplus(&self.market.rows);
-        let mut seen = BTreeMap::new();
-        let mut some_fail = false;
-        let mut done = vec![0; self.lanes.len()];
-        self.execute(&start, true, &mut done, &mut seen, &mut some_fail);
-        let values = seen.values().map(|(_, value)| *value);
-        Truth {
+        let rows = &self.market.rows;
+        let start = State::of(&self.portfolio, rows);
+        let now = start.surplus(rows);
+        let mut truth = Truth {
             now,
-            least: values.clone().min().unwrap(),
-            greatest: values.max().unwrap(),
-            some_fail,
-        }
-    }
-
-    /// Runs every order from here. `valid` says that every operation so far passed its predicate: only then does a failure
-    /// count. Orders go on after a failure all the same, to see every x + D.
-    fn execute(
-        &self,
-        state: &State,
-        valid: bool,
-        done: &mut Vec<usize>,
-        seen: &mut BTreeMap<Vec<usize>, (State, i128)>,
-        some_fail: &mut bool,
-    ) {
-        let value = state.surplus(&self.market.rows);
-        if let Some((before, _)) = seen.insert(done.clone(), (state.clone(), value)) {
-            assert_eq!(before, *state, "the result depends on the order");
-        }
-        for lane in 0..self.lanes.len() {
-            if let Some(change) = self.lanes[lane].changes.get(done[lane]) {
-                let next = state.after(change);
-                let passes = next.surplus(&self.market.rows) >= 0;
-                *some_fail |= valid && !passes;
-                done[lane] += 1;
-                self.execute(&next, valid && passes, done, seen, some_fail);
-                done[lane] -= 1;
+            least: now,
+            greatest: now,
+            some_fail: false,
+        };
+        // By how much of each lane is done, after equally many operations.
+        let mut reached = BTreeMap::from([(vec![0; self.lanes.len()], start)]);
+        while !reached.is_empty() {
+            for (mut done, state) in std::mem::take(&mut reached) {
+                for (at, lane) in self.lanes.iter().enumerate() {
+                    let Some(change) = lane.changes.get(done[at]) else {
+                        continue;
+                    };
+                    let next = state.after(change);
+                    done[at] += 1;
+                    let before = reached.entry(done.clone()).or_insert_with(|| next.clone());
+                    assert_eq!(*before, next, "the result depends on the order");
+                    done[at] -= 1;
+                }
+            }
+            for state in reached.values() {
+                let value = state.surplus(rows);
+                truth.least = truth.least.min(value);
+                truth.greatest = truth.greatest.max(value);
+                // This operation fails, or one before it in the same order.
+                truth.some_fail |= value < 0;
             }
         }
+        truth
     }
 }
 
@@ -228,12 +221,19 @@ fn crosses(case: &Case, lane: &Lane) -> bool {
     feeds.len() > 1
 }
 
-fn run(seed: u64, sets: usize, lower: Bound, upper: Bound) -> Counts {
+fn cases(seed: u64, sets: usize) -> impl Iterator<Item = (Case, Truth)> {
     let mut draw = Draw::new(seed);
-    let mut counts = Counts::default();
-    for number in 0..sets {
+    (0..sets).map(move |number| {
         let case = Case::random(&mut draw, number);
-        counts.add(&case, case.truth(), lower, upper);
+        let truth = case.truth();
+        (case, truth)
+    })
+}
+
+fn run(cases: &[(Case, Truth)], lower: Bound, upper: Bound) -> Counts {
+    let mut counts = Counts::default();
+    for (case, truth) in cases {
+        counts.add(case, *truth, lower, upper);
     }
     counts
 }
@@ -248,7 +248,10 @@ fn our_upper(case: &Case) -> i128 {
 
 #[test]
 fn every_order_of_every_subset_agrees() {
-    let counts = run(1, 21_600, ours, our_upper);
+    let mut counts = Counts::default();
+    for (case, truth) in cases(1, 21_600) {
+        counts.add(&case, truth, ours, our_upper);
+    }
     println!("{counts:#?}");
     assert_eq!(counts.sets, 21_600);
     assert_eq!(counts.exact, 7_200);
@@ -264,11 +267,8 @@ fn every_order_of_every_subset_agrees() {
 
 #[test]
 fn a_curable_account_is_never_in_breach_and_a_held_one_never_fails() {
-    let mut draw = Draw::new(2);
     let mut verdicts = [0; 3];
-    for number in 0..5_400 {
-        let case = Case::random(&mut draw, number);
-        let truth = case.truth();
+    for (case, truth) in cases(2, 5_400) {
         let (table, lanes) = (&case.market.table, &case.lanes);
         match verdict(table, table, &case.portfolio, lanes, lanes).unwrap() {
             Verdict::MustHold => {
@@ -343,27 +343,27 @@ fn stand_alone(case: &Case) -> i128 {
 
 #[test]
 fn broken_twins_are_caught() {
-    let sets = 3_600;
-    let sound = run(3, sets, ours, our_upper);
+    let sets: Vec<_> = cases(3, 3_600).collect();
+    let sound = run(&sets, ours, our_upper);
     assert_eq!((sound.lower_unsound, sound.upper_unsound), (0, 0));
     for lower in [
         without_inner_prefixes,
         as_if_all_happened,
         lower_with_add_ons_of_now,
     ] {
-        let counts = run(3, sets, lower, our_upper);
+        let counts = run(&sets, lower, our_upper);
         println!("lower bound unsound in {}", counts.lower_unsound);
         assert!(counts.lower_unsound > 0);
     }
     for upper in [without_the_first_lane, upper_with_add_ons_of_now] {
-        let counts = run(3, sets, ours, upper);
+        let counts = run(&sets, ours, upper);
         println!("upper bound unsound in {}", counts.upper_unsound);
         assert!(counts.upper_unsound > 0);
     }
-    let careless = run(3, sets, ours, without_the_first_lane);
+    let careless = run(&sets, ours, without_the_first_lane);
     assert!(careless.wrongly_called > 0);
     // A bound that is merely sound fails the claim of exactness, and certifies less.
-    let counts = run(3, sets, stand_alone, our_upper);
+    let counts = run(&sets, stand_alone, our_upper);
     assert!(counts.not_exact > 0 && counts.not_equivalent > 0);
     assert!(counts.certified_subsets < sound.certified_subsets);
 }
