@@ -1,25 +1,27 @@
 //! Every input and entry that a seeded market makes has one encoding, and nothing else decodes.
 
+use std::sync::LazyLock;
+
 use quorate_settlement::simulation::{Input, Options, Setting, run};
 use quorate_settlement::{EntryKey, Market, MarketError, SignedOperation};
 use quorate_types::{Decode, Encode};
 
-fn log() -> Vec<(quorate_settlement::Context, Input)> {
+static LOG: LazyLock<Vec<(quorate_settlement::Context, Input)>> = LazyLock::new(|| {
     let options = Options {
         blocks: 25,
         keeps_log: true,
         ..Options::default()
     };
     run(77, &options).unwrap().log
-}
+});
 
 #[test]
 fn inputs_round_trip_and_their_parts_do_not_decode() {
     let mut kinds = std::collections::BTreeSet::new();
-    for (_, input) in log() {
+    for (_, input) in LOG.iter() {
         let bytes = input.to_bytes();
-        assert_eq!(Input::from_bytes(&bytes).as_ref(), Ok(&input));
-        let Input::Operation(signed) = &input else {
+        assert_eq!(Input::from_bytes(&bytes).as_ref(), Ok(input));
+        let Input::Operation(signed) = input else {
             continue;
         };
         if !kinds.insert(signed.operation.body.kind()) {
@@ -42,18 +44,18 @@ fn inputs_round_trip_and_their_parts_do_not_decode() {
     assert!(kinds.len() >= 18, "{kinds:?}");
 }
 
-fn entries() -> Vec<(EntryKey, Vec<u8>)> {
+static ENTRIES: LazyLock<Vec<(EntryKey, Vec<u8>)>> = LazyLock::new(|| {
     let mut market = Setting::default().market();
-    for (context, input) in log() {
-        let _ = input.apply(&mut market, context);
+    for (context, input) in LOG.iter() {
+        let _ = input.apply(&mut market, *context);
     }
     market.entries().collect()
-}
+});
 
 #[test]
 fn entries_restore_the_market_and_damaged_ones_do_not() {
     let facts = Setting::default().facts;
-    let entries = entries();
+    let entries = ENTRIES.clone();
     let market = Market::restore(facts, entries.clone()).unwrap();
     assert_eq!(market.entries().collect::<Vec<_>>(), entries);
     let mut reversed = entries.clone();
@@ -84,7 +86,7 @@ fn entries_restore_the_market_and_damaged_ones_do_not() {
 #[test]
 fn an_account_with_a_changed_balance_is_refused() {
     let facts = Setting::default().facts;
-    let entries = entries();
+    let entries = ENTRIES.clone();
     let mut refused = 0;
     for place in 0..entries.len() {
         if !matches!(entries[place].0, EntryKey::Account(_)) {

@@ -2,6 +2,7 @@
 //! one that was certified, and nobody honest is blamed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
@@ -9,7 +10,8 @@ use quorate_crypto::IdentitySecret;
 use quorate_ledger::{KeyRange, Ledger, Snapshot, StateChunk};
 use quorate_sync::{Download, Request};
 use quorate_types::{
-    Allocation, AssetId, Encode, Execution, Genesis, GenesisAsset, Hash32, StateKey, ValidatorIndex,
+    Allocation, AssetId, Encode, Execution, Genesis, GenesisAsset, Hash32, IdentityKey, StateKey,
+    ValidatorIndex,
 };
 
 use crate::support::genesis;
@@ -18,17 +20,25 @@ const PEERS: u16 = 5;
 /// Answers in a row that a peer may owe.
 const FAILURES_MAX: u32 = 3;
 
-fn snapshot(people: u16, balance: u128) -> Snapshot {
-    let asset = AssetId(1);
-    let allocations = (0..people).map(|person| {
+/// Most people in a state.
+const PEOPLE: u16 = 3_000;
+
+static OWNERS: LazyLock<Vec<IdentityKey>> = LazyLock::new(|| {
+    let owner = |person: u16| {
         let mut seed = [3; 32];
         seed[..2].copy_from_slice(&person.to_le_bytes());
-        Allocation {
-            owner: IdentitySecret::from_bytes(&seed).public(),
-            sub: 0,
-            asset,
-            amount: balance,
-        }
+        IdentitySecret::from_bytes(&seed).public()
+    };
+    (0..PEOPLE).map(owner).collect()
+});
+
+fn snapshot(people: u16, balance: u128) -> Snapshot {
+    let asset = AssetId(1);
+    let allocations = OWNERS[..people.into()].iter().map(|owner| Allocation {
+        owner: *owner,
+        sub: 0,
+        asset,
+        amount: balance,
     });
     let genesis = Genesis {
         execution: Execution::Ledger,
