@@ -92,10 +92,15 @@ fn check<T: PartialEq + std::fmt::Debug>(
 type Inputs = (u64, Vec<Mutation>, Vec<u8>);
 
 fn inputs() -> impl Strategy<Value = Inputs> {
+    // Three in four are small. A choice among strategies would make a new generator for every byte.
+    let byte = any::<u16>().prop_map(|number| match number.to_le_bytes() {
+        [byte, 0..64] => byte,
+        [byte, _] => byte % 4,
+    });
     (
         any::<u64>(),
         prop::collection::vec(Mutation::strategy(), 1..12),
-        prop::collection::vec(prop_oneof![3 => 0u8..4, 1 => any::<u8>()], 0..400),
+        prop::collection::vec(byte, 0..400),
     )
 }
 

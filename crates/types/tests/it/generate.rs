@@ -20,9 +20,14 @@ pub(crate) use crossing::{BoundGenesis, CrossingBody, CrossingKey, HeldAccount, 
 pub(crate) use market::{MarketChain, VaultMarket};
 pub(crate) use transactions::AccountInBlocks;
 
+const BLOCKS_BYTES: usize = 1024;
+
 /// Bytes that depend on a label and a number alone, for ever: BLAKE3's extended output.
 pub(crate) struct Source {
-    bytes: blake3::OutputReader,
+    output: blake3::OutputReader,
+    /// The output's last blocks, and how much of them is used: it makes a whole block for every read.
+    blocks: [u8; BLOCKS_BYTES],
+    used: usize,
     /// Whether lists are as long as whoever makes them may make them.
     fills: bool,
 }
@@ -32,7 +37,9 @@ impl Source {
         let mut hasher = blake3::Hasher::new();
         hasher.update(label.as_bytes()).update(&seed.to_le_bytes());
         Self {
-            bytes: hasher.finalize_xof(),
+            output: hasher.finalize_xof(),
+            blocks: [0; BLOCKS_BYTES],
+            used: BLOCKS_BYTES,
             fills: false,
         }
     }
@@ -45,14 +52,28 @@ impl Source {
         }
     }
 
+    fn fill(&mut self, mut bytes: &mut [u8]) {
+        while bytes.len() > BLOCKS_BYTES - self.used {
+            let (first, rest) = bytes.split_at_mut(BLOCKS_BYTES - self.used);
+            first.copy_from_slice(&self.blocks[self.used..]);
+            self.output.fill(&mut self.blocks);
+            (bytes, self.used) = (rest, 0);
+        }
+        let end = self.used + bytes.len();
+        bytes.copy_from_slice(&self.blocks[self.used..end]);
+        self.used = end;
+    }
+
     pub(crate) fn bytes<const N: usize>(&mut self) -> [u8; N] {
         let mut bytes = [0; N];
-        self.bytes.fill(&mut bytes);
+        self.fill(&mut bytes);
         bytes
     }
 
     pub(crate) fn vec(&mut self, length: u64) -> Vec<u8> {
-        (0..length).map(|_| self.bytes::<1>()[0]).collect()
+        let mut bytes = vec![0; usize::try_from(length).unwrap()];
+        self.fill(&mut bytes);
+        bytes
     }
 
     /// A number below `limit`, nearly uniform.
