@@ -37,7 +37,13 @@ fn all_have_the_same_rounds_and_whoever_was_away_gets_what_it_missed() {
     // It kept two, and has the others to ask.
     net.members[3].random.truncate(2);
     net.restart(3, &committee);
-    // As long as it waits before it asks.
+    // It sees that rounds are due. Then as long passes as it waits before it asks.
+    let reached = net.members[0].head.height;
+    for _ in 0..1_000 {
+        if net.members[3].head.height < reached {
+            net.advance();
+        }
+    }
     net.now += 2_000_000;
     net.run_until_round(50);
 
