@@ -70,7 +70,7 @@ async function find(query) {
 before(async () => {
   work = await mkdtemp(join(tmpdir(), "quorate-explorer-"));
   net = join(work, "net");
-  start("devnet", "--data-dir", net, "--load", "5").stdout.resume();
+  start("devnet", "--data-dir", net, "--load", "0").stdout.resume();
   await until(() => access(join(net, "network.json")));
   endpoint = JSON.parse(await readFile(join(net, "network.json"), "utf8")).validators[1].public;
   await until(() => quorate("certificate", "show"));
@@ -182,9 +182,7 @@ const having = (proofs) => (subject) => proofs[subject] ? bodyOf(proofs[subject]
 /** Opens the page anew. Each validator is a function from the kind of subject to its answer. */
 async function among(validators, network = {}) {
   await page.unrouteAll({ behavior: "ignoreErrors" });
-  await page.close();
-  page = await browser.newPage();
-  page.setDefaultTimeout(PATIENCE);
+  await page.goto("about:blank");
   await page.route("**/*", async (route) => {
     const [, first, , subject] = new URL(route.request().url()).pathname.split("/");
     if (first === "network.json") return route.fulfill({ json: { pin: FINAL.pin, validators: Object.keys(validators), ...network } });
