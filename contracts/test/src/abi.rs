@@ -3,7 +3,7 @@
 use revm::primitives::{Address, U256};
 
 /// An argument of a call.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Value {
     /// A number, an address, a flag or a hash; or a structure of nothing but such.
     Words(Vec<U256>),

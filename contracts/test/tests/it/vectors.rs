@@ -85,8 +85,8 @@ fn all_on(fork: Fork) {
             let what = format!("{what}, changed: {}", change["what"]);
             let bytes = changed(&file, change);
             // Whoever changes a file may keep its points, or find those that belong to it now.
-            assert!(call(&bytes, &own).is_err(), "{what}");
             let points = light::points(&bytes).unwrap_or_else(|| own.clone());
+            assert!(points == own || call(&bytes, &own).is_err(), "{what}");
             refused(&what, &change["error"], call(&bytes, &points));
             tampered += 1;
         }
