@@ -10,7 +10,7 @@ use anyhow::Context;
 use quorate_console::failure::Failure;
 use quorate_crypto::IdentitySecret;
 use quorate_dkg::VerifiedTranscript;
-use quorate_files::config::{Config, Listen, Log, PacingConfig, Peer, Pruning, ShardEndpoints};
+use quorate_files::config::{Config, Listen, Log, PacingConfig, Peer, ShardEndpoints};
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_files::{Audience, Existing, write_file};
@@ -48,8 +48,8 @@ pub(crate) struct Plan {
     pub(crate) execution: Execution,
     pub(crate) accounts: u16,
     pub(crate) transfer_fee: u128,
-    /// What the validators keep of the past.
-    pub(crate) pruning: Pruning,
+    /// What the validators' configurations have in common: files and addresses are laid out.
+    pub(crate) config: Config,
     /// What a market starts from, if `execution` says that there is one. Its assets take the place of the devnet's, if it has others.
     pub(crate) market: Option<MarketGenesis>,
     /// When rounds of randomness are due, if there are any.
@@ -135,7 +135,7 @@ impl Network {
         let founding = Founding::prepare(directory, plan, ShardId(0), &identities, &[]);
         let (founding, facts) = founding.await?;
         let network = founding
-            .write(plan.pruning, &[])
+            .write(&plan.config, &[])
             .context("cannot lay out the network")?;
         Ok((network, facts))
     }
@@ -185,7 +185,7 @@ impl Founding {
     }
 
     /// Writes genesis, configurations and accounts. `shards` is where those of the network are.
-    fn write(self, pruning: Pruning, shards: &[ShardEndpoints]) -> anyhow::Result<Network> {
+    fn write(self, common: &Config, shards: &[ShardEndpoints]) -> anyhow::Result<Network> {
         let Self {
             directory,
             seats,
@@ -217,7 +217,7 @@ impl Founding {
             };
             let config = Config {
                 shards: shards.to_vec(),
-                ..files.config(&peers, pruning)
+                ..files.config(&peers, common)
             };
             write_file(
                 &files.config,
@@ -359,9 +359,8 @@ impl Network {
 }
 
 impl ValidatorFiles {
-    fn config(&self, peers: &[Peer], pruning: Pruning) -> Config {
+    fn config(&self, peers: &[Peer], common: &Config) -> Config {
         Config {
-            pruning,
             genesis: "../genesis.json".into(),
             share_keystore: SHARE.into(),
             passphrase_file: Some("../passphrase".into()),
@@ -371,7 +370,7 @@ impl ValidatorFiles {
                 ..Log::default()
             },
             peers: peers.to_vec(),
-            ..Config::default()
+            ..common.clone()
         }
     }
 

@@ -123,6 +123,8 @@ fn help_lists_the_exit_codes_and_wrong_usage_is_two() {
         .fails(2, &["4..=128"]);
     desk.run(&["devnet", "--seconds", "0"])
         .fails(2, &["--seconds"]);
+    desk.run(&["devnet", "--busy-interval-ms", "101"])
+        .fails(2, &["0..=100"]);
     desk.run(&["bench", "--load", "many"]).fails(2, &["max"]);
     desk.run(&["bench", "compare", "nowhere"])
         .fails(3, &["there is no program nowhere"]);

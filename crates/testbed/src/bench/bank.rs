@@ -16,7 +16,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
 use quorate_console::output::{self, grouped};
 use quorate_console::tell;
-use quorate_files::config::{Config, Pruning};
+use quorate_files::config::Config;
 use quorate_files::{Audience, Existing, write_file};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
@@ -67,7 +67,7 @@ pub(super) async fn run(args: &BenchBankArgs, json: bool) -> Result<(), Failure>
         execution: Execution::Ledger,
         accounts: args.clients.saturating_mul(args.validators),
         transfer_fee: TRANSFER_FEE,
-        pruning: Pruning::default(),
+        config: Config::default(),
         market: None,
         rounds: None,
     };

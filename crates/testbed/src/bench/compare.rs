@@ -13,7 +13,7 @@ use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output;
 use quorate_console::tell;
-use quorate_files::config::Pruning;
+use quorate_files::config::Config;
 use quorate_load::{Load, Opaque, Source};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
@@ -141,7 +141,7 @@ impl Networks {
                     _ => ACCOUNTS,
                 },
                 transfer_fee: 1,
-                pruning: Pruning::default(),
+                config: Config::default(),
                 market: None,
             };
             let (directory, mut network) = lay_out("compare", false, &plan).await?;

@@ -12,7 +12,7 @@ use std::time::Duration;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output::{self, grouped};
 use quorate_console::tell;
-use quorate_files::config::{Config, Pruning};
+use quorate_files::config::Config;
 use quorate_files::{Audience, Existing, write_file};
 use quorate_load::{Load, Opaque, Tally};
 use quorate_types::{Execution, RulesNumber};
@@ -68,7 +68,7 @@ pub(super) async fn run(args: &BenchFloodArgs, json: bool) -> Result<(), Failure
         execution: Execution::Opaque,
         accounts: 2,
         transfer_fee: 1,
-        pruning: Pruning::default(),
+        config: Config::default(),
         market: None,
         rounds: None,
     };

@@ -9,7 +9,7 @@ use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
 use quorate_console::output::{self, grouped};
-use quorate_files::config::Pruning;
+use quorate_files::config::{Config, Pruning};
 use quorate_files::{Audience, Existing, write_file};
 use quorate_load::{Load, Opaque, Source, Tally};
 use quorate_types::{Execution, RulesNumber};
@@ -85,11 +85,14 @@ pub(super) async fn run(args: &BenchSoakArgs, json: bool) -> Result<(), Failure>
         },
         accounts: args.accounts,
         transfer_fee: 1,
-        pruning: Pruning {
-            receipt_heights: args.receipt_heights,
-            log_rounds: args.log_rounds,
-            log_bytes: 0,
-            segment_bytes: SEGMENT_BYTES,
+        config: Config {
+            pruning: Pruning {
+                receipt_heights: args.receipt_heights,
+                log_rounds: args.log_rounds,
+                log_bytes: 0,
+                segment_bytes: SEGMENT_BYTES,
+            },
+            ..Config::default()
         },
         market: None,
         rounds: None,

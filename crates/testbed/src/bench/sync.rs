@@ -12,7 +12,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
 use quorate_console::output::{self, grouped};
 use quorate_console::trust::Trust;
-use quorate_files::config::{Config, Pruning};
+use quorate_files::config::Config;
 use quorate_files::{Audience, Existing, write_file};
 use quorate_load::Load;
 use quorate_types::{Execution, Height, RulesNumber};
@@ -73,7 +73,7 @@ pub(super) async fn run(args: &BenchSyncArgs, json: bool) -> Result<(), Failure>
         execution: Execution::Ledger,
         accounts: args.accounts,
         transfer_fee: 1,
-        pruning: Pruning::default(),
+        config: Config::default(),
         market: None,
         rounds: None,
     };

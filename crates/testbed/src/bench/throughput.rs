@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::{self, grouped};
 use quorate_console::tell;
-use quorate_files::config::Pruning;
+use quorate_files::config::Config;
 use quorate_load::{Load, Opaque, Source};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
@@ -59,7 +59,7 @@ pub(super) async fn run(args: BenchArgs, json: bool) -> Result<(), Failure> {
         },
         accounts: if args.opaque { 2 } else { args.accounts },
         transfer_fee: TRANSFER_FEE,
-        pruning: Pruning::default(),
+        config: Config::default(),
         market: None,
         rounds: None,
     };

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_files::config::Pruning;
+use quorate_files::config::{Config, PacingConfig};
 use quorate_types::{Execution, RulesNumber};
 
 use crate::layout::hosts::Hosts;
@@ -40,6 +40,10 @@ pub struct DevnetArgs {
     /// Rounds of a wave: 5 keeps going against every scheduler, 4 is faster.
     #[arg(long = "w", default_value_t = 5, value_parser = clap::value_parser!(u8).range(4..=5))]
     pub(crate) wave: u8,
+    /// Least time between a validator's blocks under load, as `pacing.busy_interval_ms` of its configuration. More leaves more of this
+    /// machine to other things, and payments take longer.
+    #[arg(long, value_name = "MS", default_value_t = PacingConfig::default().busy_interval_ms, value_parser = clap::value_parser!(u64).range(..=PacingConfig::default().idle_interval_ms))]
+    busy_interval_ms: u64,
     /// Keep the temporary directory.
     #[arg(long)]
     pub(crate) keep: bool,
@@ -95,10 +99,17 @@ impl DevnetArgs {
             execution: Execution::Ledger,
             accounts: self.accounts,
             transfer_fee: TRANSFER_FEE,
-            pruning: Pruning::default(),
+            config: self.config(),
             market: None,
             rounds: may_have_rounds.then(rounds_from_now),
         }
+    }
+
+    /// What all validators have in their configurations.
+    pub(crate) fn config(&self) -> Config {
+        let mut config = Config::default();
+        config.pacing.busy_interval_ms = self.busy_interval_ms;
+        config
     }
 
     /// Whether there are several chains, and a beacon.

@@ -49,7 +49,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     if args.init_only {
         let place = match &args.hosts {
             Some(hosts) => {
-                network.move_to(hosts, plan.pruning)?;
+                network.move_to(hosts, &plan.config)?;
                 " on its host"
             }
             None => "",

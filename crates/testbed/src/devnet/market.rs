@@ -14,7 +14,6 @@ use quorate_console::notes::Notes;
 use quorate_console::output::{self, grouped, write};
 use quorate_console::tell;
 use quorate_console::trust::Trust;
-use quorate_files::config::Pruning;
 use quorate_settlement::Market;
 use quorate_settlement::log::Recorder;
 use quorate_settlement::synthetic::{self, Cast, Generator, Span};
@@ -71,7 +70,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
         execution: Execution::Market,
         accounts: 0,
         transfer_fee: 0,
-        pruning: Pruning::default(),
+        config: args.config(),
         market: Some(synthetic::genesis(&cast, span)),
         rounds: None,
     };

@@ -17,7 +17,6 @@ use quorate_console::output::{self, grouped};
 use quorate_console::tell;
 use quorate_console::trust::Trust;
 use quorate_crypto::IdentitySecret;
-use quorate_files::config::Pruning;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_files::{Audience, Existing, write_file};
 use quorate_node::random;
@@ -124,7 +123,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
         execution: Execution::Market,
         accounts: 0,
         transfer_fee: 0,
-        pruning: Pruning::default(),
+        config: args.config(),
         market: Some(exchange.genesis(span)),
         rounds: None,
     };

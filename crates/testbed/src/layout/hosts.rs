@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::str::FromStr;
 
 use quorate_files::address::check_reachable;
-use quorate_files::config::{Listen, Peer, Pruning};
+use quorate_files::config::{Config, Listen, Peer};
 use quorate_files::{Audience, Existing, write_file};
 
 use super::Network;
@@ -53,7 +53,7 @@ impl FromStr for Hosts {
 impl Network {
     /// Writes the configurations anew, for validators that run on these hosts. Clients and Prometheus reach them from other
     /// machines, operators from their own.
-    pub(crate) fn move_to(&mut self, hosts: &Hosts, pruning: Pruning) -> anyhow::Result<()> {
+    pub(crate) fn move_to(&mut self, hosts: &Hosts, common: &Config) -> anyhow::Result<()> {
         let everywhere = |port| SocketAddr::from((Ipv4Addr::UNSPECIFIED, port));
         let usual = Listen::default();
         let listen = Listen {
@@ -71,7 +71,7 @@ impl Network {
             .collect();
         for files in &mut self.validators {
             files.listen = listen.clone();
-            let text = files.config(&peers, pruning).to_toml();
+            let text = files.config(&peers, common).to_toml();
             write_file(
                 &files.config,
                 text.as_bytes(),

@@ -87,12 +87,14 @@ impl ShardedNetwork {
             market: None,
             // The first rules know of none.
             rounds: (plan.rules != RulesNumber::FIRST).then(rounds_from_now),
+            config: plan.config.clone(),
             ..*plan
         };
         let market_plan = Plan {
             execution: Execution::Market,
             transfer_fee: 0,
             market: Some(market()),
+            config: plan.config.clone(),
             ..*plan
         };
         let (mut foundings, mut taken) = (Vec::new(), Vec::new());
@@ -125,7 +127,7 @@ impl ShardedNetwork {
         let mut networks = Vec::new();
         for (mut founding, genesis) in foundings.into_iter().zip(all) {
             founding.genesis = genesis;
-            let written = founding.write(plan.pruning, &endpoints);
+            let written = founding.write(&plan.config, &endpoints);
             networks.push(written.context("cannot lay out a shard")?);
         }
         let beacon = networks.pop().context("there is a beacon")?;
