@@ -11,6 +11,7 @@ use serde_json::Value;
 use crate::committee::{Committee, finished, until};
 use crate::db::move_history;
 use crate::fork::report_fork;
+use crate::layout::pace;
 use crate::pair::{ALL, Shard, lay_out, write_swap};
 use crate::reseat::epoch;
 
@@ -98,6 +99,10 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let root = directory.path();
     lay_out(root);
     let http = listen_http(&root.join("beacon/validator-3/validator.toml"));
+    // Nothing counts the shard's heights while it waits for hundreds of the beacon's.
+    pace(&root.join("shard-1"), |pacing| {
+        pacing.idle_interval_ms = 500
+    });
     let (beacon, mut one) = (Beacon::start(root), Shard::start(root, 1));
     beacon.committee.reach(&ALL, 1).await;
     one.committee.reach(&ALL, 1).await;

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_files::config::{Config, Listen};
+use quorate_files::config::{Config, Listen, PacingConfig};
 use quorate_rpc::admin::v1::ListEvidenceRequest;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
 use quorate_rpc::ledger::v1::ListCertificatesRequest;
@@ -67,11 +67,22 @@ impl Committee {
 
     /// Lays out a network and starts all of it.
     pub(crate) fn start() -> Self {
+        Self::start_paced(|_| {})
+    }
+
+    /// The same at another pace.
+    pub(crate) fn start_paced(change: impl Fn(&mut PacingConfig)) -> Self {
         let mut committee = Self::lay_out();
+        committee.pace(change);
         for index in 0..4 {
             committee.run(index);
         }
         committee
+    }
+
+    /// Changes how eagerly the validators make blocks, from their next start on.
+    pub(crate) fn pace(&self, change: impl Fn(&mut PacingConfig)) {
+        layout::pace(&self.root, change);
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -258,6 +269,17 @@ impl Drop for Committee {
             let _ = child.wait();
         }
     }
+}
+
+/// The pace that validators have unless they are told otherwise.
+pub(crate) fn usual(pacing: &mut PacingConfig) {
+    *pacing = PacingConfig::default();
+}
+
+/// The same even while nobody pays: for tests that wait for many heights.
+pub(crate) fn hurried(pacing: &mut PacingConfig) {
+    usual(pacing);
+    pacing.idle_interval_ms = pacing.busy_interval_ms;
 }
 
 /// The program, with no environment and no standard streams but those that are asked for.

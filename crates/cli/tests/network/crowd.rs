@@ -6,7 +6,7 @@ use quorate_files::config::Config;
 use quorate_node::open_files;
 use tokio::time::timeout;
 
-use crate::committee::{Committee, connect, until};
+use crate::committee::{Committee, connect, until, usual};
 use crate::feeder::Feeder;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
@@ -20,6 +20,7 @@ const PLACE: Duration = Duration::from_secs(30);
 async fn idle_clients_leave_a_validator_the_files_that_it_needs() {
     open_files::raise();
     let mut committee = Committee::lay_out();
+    committee.pace(usual);
     let path = committee.config(0);
     let mut config = Config::read(&path).unwrap();
     config.pruning.segment_bytes = 64 << 10;

@@ -8,7 +8,8 @@ use quorate_files::genesis_file;
 use quorate_validator::CHECKPOINT_HEIGHTS;
 use serde_json::Value;
 
-use crate::committee::{Committee, ended, finished, quorate};
+use crate::committee::{Committee, ended, finished, hurried, quorate};
+use crate::feeder::Feeder;
 
 /// Runs `quorate db`; gives its exit code, and standard output and error.
 fn db(arguments: &[&str]) -> (Option<i32>, String, String) {
@@ -53,9 +54,12 @@ fn require_imported(config: &str, file: &str) {
 /// The first validator's history, up to a checkpoint of the committee that sits, goes to the last one.
 pub(crate) async fn move_history(committee: &mut Committee) {
     let height = committee.highest(&[0]).await;
+    // Payments make heights.
+    let feeder = Feeder::start(committee, 0);
     committee
         .reach(&[0], height + CHECKPOINT_HEIGHTS + 10)
         .await;
+    drop(feeder);
     stop(committee).await;
     committee.kill(3);
     let [from, to] = [0, 3].map(|index| committee.config(index).display().to_string());
@@ -78,7 +82,7 @@ async fn stop(committee: &mut Committee) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_directory_is_checked_written_out_and_read_in() {
-    let mut committee = Committee::start();
+    let mut committee = Committee::start_paced(hurried);
     committee.reach(&[0, 1, 2, 3], 200).await;
     let config = committee.config(0).display().to_string();
     let (code, _, story) = db(&["verify", "--config", &config]);

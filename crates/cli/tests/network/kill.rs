@@ -1,15 +1,13 @@
 //! kill -9: of one validator under load, and of all.
 
-use quorate_files::config::Config;
-
-use crate::committee::{Committee, ended, finished, until};
+use crate::committee::{Committee, ended, finished, until, usual};
 use crate::feeder::Feeder;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_killed_validator_stops_nobody_and_catches_up() {
-    let mut committee = Committee::start();
+    let mut committee = Committee::start_paced(usual);
     let feeders: Vec<Feeder> = ALL
         .iter()
         .map(|index| Feeder::start(&committee, *index))
@@ -55,7 +53,7 @@ async fn one_killed_validator_stops_nobody_and_catches_up() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_certified_is_lost_when_all_are_killed() {
-    let mut committee = Committee::start();
+    let mut committee = Committee::start_paced(usual);
     let feeders: Vec<Feeder> = ALL
         .iter()
         .map(|index| Feeder::start(&committee, *index))
@@ -103,7 +101,7 @@ async fn nothing_certified_is_lost_when_all_are_killed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_validator_that_lost_its_disk_comes_back_and_repeats_nothing() {
-    let mut committee = Committee::start();
+    let mut committee = Committee::start_paced(usual);
     let feeder = Feeder::start(&committee, 0);
     committee.reach(&ALL, 30).await;
     let data = committee.path("validator-2/data");
@@ -148,13 +146,7 @@ async fn a_validator_that_lost_its_disk_comes_back_and_repeats_nothing() {
 /// Rounds are slow here, so that the others are still below the first one in which it may propose when they have answered.
 #[tokio::test(flavor = "multi_thread")]
 async fn another_member_may_stop_as_soon_as_one_that_lost_its_disk_is_ready() {
-    let mut committee = Committee::lay_out();
-    for index in ALL {
-        let mut config = Config::read(&committee.config(index)).unwrap();
-        config.pacing.idle_interval_ms = 600;
-        std::fs::write(committee.config(index), config.to_toml()).unwrap();
-        committee.run(index);
-    }
+    let mut committee = Committee::start_paced(|pacing| pacing.idle_interval_ms = 600);
     committee.reach(&ALL, 1).await;
     committee.kill(2);
     std::fs::remove_dir_all(committee.path("validator-2/data")).unwrap();

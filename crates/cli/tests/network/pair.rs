@@ -159,20 +159,26 @@ pub(crate) fn swap(one: &Shard, two: &Shard) -> String {
     file
 }
 
-/// Lays out both shards, and a beacon.
+/// Lays out both shards, and a beacon that begins now.
 pub(crate) fn lay_out(root: &Path) {
     layout::with_own_keys(&mut quorate(&[]), root, &["--shards", "2"]);
 }
 
 /// Lays both shards out and starts them.
 pub(crate) async fn start(root: &Path) -> [Shard; 2] {
-    lay_out(root);
+    layout::shards_with_shared_keys(root);
     run(root).await
 }
 
 /// The same, and no validator knows where the others are: nobody carries but relays.
 pub(crate) async fn start_apart(root: &Path) -> [Shard; 2] {
-    lay_out(root);
+    lay_out_apart(root);
+    run(root).await
+}
+
+/// Lays those out, and starts nothing.
+pub(crate) fn lay_out_apart(root: &Path) {
+    layout::shards_with_shared_keys(root);
     for number in [1, 2] {
         for index in ALL {
             let path = root.join(format!("shard-{number}/validator-{index}/validator.toml"));
@@ -181,10 +187,10 @@ pub(crate) async fn start_apart(root: &Path) -> [Shard; 2] {
             std::fs::write(path, config.to_toml()).unwrap();
         }
     }
-    run(root).await
 }
 
-async fn run(root: &Path) -> [Shard; 2] {
+/// Starts both shards that are laid out.
+pub(crate) async fn run(root: &Path) -> [Shard; 2] {
     let shards = [1, 2].map(|number| Shard::start(root, number));
     for shard in &shards {
         shard.committee.reach(&ALL, 1).await;

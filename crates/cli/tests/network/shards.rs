@@ -2,11 +2,12 @@
 
 use std::process::{Command, Output, Stdio};
 
-use quorate_files::config::Config;
+use quorate_files::config::{Config, PacingConfig};
 use serde_json::Value;
 
-use crate::committee::{finished, quorate, until};
-use crate::pair::{ALL, FUNDS, Relay, Shard, start, start_apart, swap};
+use crate::committee::{finished, hurried, quorate, until};
+use crate::layout::pace;
+use crate::pair::{ALL, FUNDS, Relay, Shard, lay_out_apart, run, start, swap};
 
 /// Pays 1,000 atoms from shard 1 to shard 2, by way of one validator of the first, and waits until they are there.
 fn pay(one: &Shard, two: &Shard, by: usize) -> Output {
@@ -49,9 +50,12 @@ fn payment(one: &Shard, two: &Shard, by: usize) -> Command {
 async fn a_relay_leaves_a_validator_that_hears_nobody() {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path();
-    let [mut one, mut two] = start_apart(root).await;
+    lay_out_apart(root);
+    pace(root, hurried);
+    Shard::start(root, 1).committee.reach(&ALL, 200).await;
+    pace(root, |pacing| *pacing = PacingConfig::resting());
+    let [mut one, mut two] = run(root).await;
     // It answers from what it has stored, and nobody's address is right any more, nor is its own.
-    one.committee.reach(&[0], 200).await;
     one.committee.kill(0);
     let path = one.committee.config(0);
     let mut config = Config::read(&path).unwrap();

@@ -1,6 +1,7 @@
 //! `genesis`, and the files that `devnet --init-only` lays out.
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 use quorate_files::config::Config;
 use serde_json::{Value, json};
@@ -26,6 +27,9 @@ fn devnet(desk: &Desk) -> Value {
     );
     serde_json::from_str(&std::fs::read_to_string(desk.path("net/genesis.json")).unwrap()).unwrap()
 }
+
+/// For those who need nothing of a devnet but its genesis file.
+static DEVNET: LazyLock<Value> = LazyLock::new(|| devnet(&Desk::new()));
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap()
@@ -73,7 +77,8 @@ fn a_devnet_can_be_laid_out_for_other_hosts() {
     let desk = Desk::new();
     let lay_out = |hosts: &str| {
         let fixed = ["devnet", "--init-only", "--accounts", "2", "--data-dir"];
-        desk.run(&[&fixed[..], &["net", "--hosts", hosts]].concat())
+        let own = ["net", "--hosts", hosts, "--busy-interval-ms", "100"];
+        desk.run(&[&fixed[..], &own].concat())
     };
     for (hosts, reason) in [
         ("ada,bo,cy", "4 to 128 validators, these are 3"),
@@ -104,6 +109,7 @@ fn a_devnet_can_be_laid_out_for_other_hosts() {
             let identity = text(&genesis["members"][position]["identity"]);
             assert_eq!(peer.identity.to_hex(), identity);
         }
+        assert_eq!(config.pacing.busy_interval_ms, 100);
         let listen = config.listen;
         assert_eq!(listen.public.to_string(), "0.0.0.0:7100");
         assert_eq!(listen.admin.to_string(), "127.0.0.1:7101");
@@ -152,7 +158,7 @@ fn write_group(desk: &Desk, genesis: &Value) -> Vec<Value> {
 #[test]
 fn a_genesis_is_built_from_public_keys() {
     let desk = Desk::new();
-    let devnet = devnet(&desk);
+    let devnet = DEVNET.clone();
     write_group(&desk, &devnet);
     let owner = text(&devnet["allocations"][0]["owner"]);
     let mut new = arguments(&devnet, "new.json");
@@ -182,7 +188,7 @@ fn a_genesis_is_built_from_public_keys() {
 #[test]
 fn keys_that_do_not_belong_together_are_refused() {
     let desk = Desk::new();
-    let devnet = devnet(&desk);
+    let devnet = DEVNET.clone();
     let mut shares = write_group(&desk, &devnet);
     let fewer = arguments(&devnet, "a.json");
     run(&desk, &fewer[..fewer.len() - 2]).fails(3, &["4 share keys for 3 members"]);
@@ -208,7 +214,7 @@ fn keys_that_do_not_belong_together_are_refused() {
 #[test]
 fn a_changed_genesis_is_not_shown_as_good() {
     let desk = Desk::new();
-    let genesis = devnet(&desk)
+    let genesis = DEVNET
         .to_string()
         .replace("\"transfer_fee\":\"1\"", "\"transfer_fee\":\"0\"");
     desk.write("changed.json", &genesis, 0o644);
@@ -219,7 +225,7 @@ fn a_changed_genesis_is_not_shown_as_good() {
 #[test]
 fn a_market_starts_from_its_settings() {
     let desk = Desk::new();
-    let devnet = devnet(&desk);
+    let devnet = DEVNET.clone();
     write_group(&desk, &devnet);
     let mut settings = docs("examples/market.toml");
     for whose in ["BRIDGE", "GOVERNANCE", "ORACLE"] {

@@ -82,6 +82,7 @@ impl Desk {
             folder,
             "--passphrase-file",
             "passphrase",
+            "--scrypt-log2=10",
         ]);
         ran.json()["public_key"].as_str().unwrap().to_owned()
     }
