@@ -231,7 +231,9 @@ fn whichever_block_stands_for_its_label_the_same_follows() {
         // Their outcomes are those of `sound`.
         let found = states(&World::new(first, |_| {}));
         assert!(found.len() > 100, "{}", found.len());
-        for stand_in in all {
+        // Where every slot leads there are ten times as many states.
+        let is_short = leading == Leading::All && cfg!(debug_assertions);
+        for stand_in in all.into_iter().skip(if is_short { 2 } else { 0 }) {
             let world = World::new(Limits { stand_in, ..first }, |_| {});
             let other = states(&world);
             assert!(found.keys().eq(other.keys()), "{stand_in:?}");

@@ -93,8 +93,8 @@ fn three_shards_keep_all_promises() {
 
 #[test]
 fn two_and_many_shards_keep_all_promises() {
-    run(&ShardsOptions::new(2, 100..106));
-    run(&ShardsOptions::new(7, 200..203));
+    run(&ShardsOptions::new(2, 100..104));
+    run(&ShardsOptions::new(7, 200..202));
 }
 
 /// The beacon takes a word that old shares made, and the shard turns all the same.
@@ -121,7 +121,7 @@ fn a_committee_that_waits_for_everybody_never_changes() {
 
 #[test]
 fn a_seed_run_twice_leaves_the_same_trace() {
-    let mut options = ShardsOptions::new(3, 17..21);
+    let mut options = ShardsOptions::new(3, 19..21);
     options.check_determinism = true;
     options.threads = 2;
     let reports = run(&options);

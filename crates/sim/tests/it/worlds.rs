@@ -1,4 +1,5 @@
-//! Slices of seeds. That broken validators are noticed is shown in `defects.rs`.
+//! Slices of seeds, as long as they are worth (`docs/simulation.md`).
+//! That broken validators are noticed is shown in `defects.rs`.
 
 use quorate_sim::{Behaviour, Leading, Report, Scenario, SimOptions, run_seeds};
 
@@ -29,7 +30,7 @@ fn total(reports: &[Report], figure: impl Fn(&Report) -> u64) -> u64 {
 
 #[test]
 fn four_validators_keep_all_promises() {
-    let reports = run(&SimOptions::new(4, 33..40));
+    let reports = run(&SimOptions::new(4, 0..20));
     assert!(reports.iter().any(|report| report.real_cryptography));
     for (what, sum) in [
         ("crashes", total(&reports, |report| report.crashes)),
@@ -50,12 +51,12 @@ fn four_validators_keep_all_promises() {
 
 #[test]
 fn seven_validators_keep_all_promises() {
-    run(&SimOptions::new(7, 100..103));
+    run(&SimOptions::new(7, 0..20));
 }
 
 #[test]
 fn ten_validators_keep_all_promises() {
-    run(&SimOptions::new(10, 200..202));
+    run(&SimOptions::new(10, 0..4));
 }
 
 /// Seeds that failed once.
@@ -74,7 +75,7 @@ fn seeds_that_failed_once_pass() {
 
 #[test]
 fn a_seed_run_twice_leaves_the_same_trace() {
-    let mut options = SimOptions::new(4, 16..20);
+    let mut options = SimOptions::new(4, 18..20);
     options.check_determinism = true;
     let reports = run(&options);
     options.check_determinism = false;
@@ -84,6 +85,12 @@ fn a_seed_run_twice_leaves_the_same_trace() {
     hashes.sort_unstable();
     hashes.dedup();
     assert_eq!(hashes.len(), reports.len(), "seeds differ");
+    // Several members lie only in larger committees.
+    for validators in [7, 10] {
+        let mut options = SimOptions::new(validators, 100..102);
+        options.check_determinism = true;
+        run(&options);
+    }
 }
 
 #[test]

@@ -2,7 +2,10 @@
 //!
 //! Arguments: validators, first seed, seed after the last; then, if wanted, `ceremony` for key ceremonies instead of the swarm, or
 //! `shards` for networks of as many shards as the first number says; `twice` to run every seed twice and compare, `timeline` to print
-//! all that led to each failure. Prints one line for each seed that fails.
+//! all that led to each failure. Prints one line for each seed that fails. With `worth`, it prints for each deliberate defect the first
+//! seed that notices it; of networks, the tests in `networks.rs` do.
+
+mod worth;
 
 use std::fmt::Display;
 
@@ -19,7 +22,7 @@ fn main() {
     };
     let validators = u16::try_from(number(0)).expect("at most 128 validators");
     let seeds = number(1)..number(2);
-    let known = ["ceremony", "shards", "twice", "timeline"];
+    let known = ["ceremony", "shards", "twice", "timeline", "worth"];
     for argument in arguments.iter().skip(3) {
         assert!(
             known.contains(&argument.as_str()),
@@ -27,6 +30,13 @@ fn main() {
         );
     }
     let wants = |word: &str| arguments.iter().skip(3).any(|argument| argument == word);
+    if wants("worth") {
+        assert!(!wants("shards"), "the tests of networks say their worth");
+        return match wants("ceremony") {
+            true => worth::of_ceremonies(CeremonyOptions::new(validators, seeds)),
+            false => worth::of_worlds(SimOptions::new(validators, seeds)),
+        };
+    }
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let code = if wants("ceremony") {
         let mut options = CeremonyOptions::new(validators, seeds);
