@@ -9,7 +9,7 @@ fn a_program_is_compared_with_another_one_pair_by_pair() {
     let other = std::env::var("QUORATE_RELEASED");
     let other = other.unwrap_or_else(|_| env!("CARGO_BIN_EXE_quorate").to_owned());
     let what = ["--json", "bench", "compare", &other];
-    let short = ["--pairs", "2", "--seconds", "1", "--warmup", "0"];
+    let short = ["--pairs", "2", "--seconds", "2", "--warmup", "0"];
     let little = ["--rows", "transfers,opaque-4", "--load", "40"];
     let output = finished(&[&what[..], &short, &little].concat());
     let error = String::from_utf8_lossy(&output.stderr);

@@ -227,10 +227,8 @@ async fn a_committee_that_would_rest_gets_fresh_shares_after_so_many_heights() {
     for index in ALL {
         let mut config = Config::read(&committee.config(index)).unwrap();
         (config.refresh_heights, config.pacing.rest_interval_ms) = (100, 60_000);
-        (
-            config.pacing.busy_interval_ms,
-            config.pacing.idle_interval_ms,
-        ) = (20, 20);
+        config.pacing.busy_interval_ms = 20;
+        config.pacing.idle_interval_ms = 20;
         std::fs::write(committee.config(index), config.to_toml()).unwrap();
         committee.run(index);
     }
