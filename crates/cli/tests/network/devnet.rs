@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -323,6 +324,24 @@ async fn a_dead_validator_ends_the_devnet_with_its_own_exit_code() {
     story.read_to_string(&mut text).unwrap();
     assert!(text.contains("validator-2 ended by itself"), "{text}");
     all_gone(pids).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ctrl_c_ends_a_devnet_that_waits_for_a_validator_just_then() {
+    let mut devnet = Endless::start();
+    let pids = devnet.pids().await;
+    let mut story = BufReader::new(devnet.process.stderr.take().unwrap()).lines();
+    assert!(story.any(|line| line.unwrap().contains("/4 up")));
+    kill(pids[3], Signal::SIGSTOP).unwrap();
+    // It asks all for their metrics once a second.
+    tokio::time::sleep(Duration::from_millis(1_500)).await;
+    let own = Pid::from_raw(devnet.process.id().try_into().unwrap());
+    kill(own, Signal::SIGINT).unwrap();
+    kill(pids[3], Signal::SIGCONT).unwrap();
+    let has_ended = async || devnet.process.try_wait().unwrap().is_some();
+    until("the end of the devnet", String::new, has_ended).await;
+    let story: Vec<String> = story.map(Result::unwrap).collect();
+    assert!(devnet.process.wait().unwrap().success(), "{story:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

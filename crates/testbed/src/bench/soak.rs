@@ -22,7 +22,7 @@ use super::network::lay_out;
 use crate::check::{self, by_genesis};
 use crate::layout::{Network, Plan};
 use crate::process::Committee;
-use crate::watch::Progress;
+use crate::watch::{Progress, listen_for_ctrl_c};
 use sample::{MIB, Sample, per_hour, sample};
 
 /// Connections to each validator.
@@ -138,6 +138,7 @@ async fn attend(
     }
     sources.truncate(honest);
     let load = Load::start(sources, args.load).await?;
+    let mut ctrl_c = listen_for_ctrl_c()?;
     let notes = Notes::new();
     let begun = Instant::now();
     let end = begun + Duration::from_secs(args.seconds);
@@ -149,7 +150,7 @@ async fn attend(
     while Instant::now() < end {
         tokio::select! {
             _ = clock.tick() => {}
-            _ = tokio::signal::ctrl_c() => break,
+            _ = ctrl_c.recv() => break,
         }
         (0..honest).try_for_each(|position| committee.require_running(position))?;
         let members = &committee.members()[..honest];

@@ -22,7 +22,7 @@ use crate::check::accounts::require_executed;
 use crate::check::{self, Checked, by_genesis};
 use crate::layout::{LOAD_LANE, Network};
 use crate::process::Committee;
-use crate::watch::{DRAIN, Progress, telling};
+use crate::watch::{DRAIN, Progress, listen_for_ctrl_c, telling};
 
 /// Seconds between two turns of the committee, if a devnet has no end.
 const TURN_SECONDS: u64 = 15;
@@ -100,6 +100,7 @@ async fn attend(
     committee: &mut Committee,
     mut turns: Option<Turns>,
 ) -> Result<(Tally, f64, Checked), Failure> {
+    let mut ctrl_c = listen_for_ctrl_c()?;
     let start = Instant::now();
     let transfers = to_who_stays(network.transfers(1), args);
     let load = Load::start(transfers, args.load).await?;
@@ -114,7 +115,7 @@ async fn attend(
     loop {
         tokio::select! {
             _ = second.tick() => {}
-            _ = tokio::signal::ctrl_c() => break,
+            _ = ctrl_c.recv() => break,
         }
         committee.require_all_running()?;
         progress.show(start.elapsed()).await;

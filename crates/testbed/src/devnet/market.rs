@@ -32,6 +32,7 @@ use crate::process::Committee;
 use crate::settle::plot::svg as picture;
 use crate::settle::shown::{Summary, Written};
 use crate::settle::watch::Watch;
+use crate::watch::listen_for_ctrl_c;
 
 use driver::Driver;
 
@@ -143,12 +144,13 @@ async fn attend(
     let mut driver = Driver::new(generator, recorder, chain, &clients);
     driver.skip(first)?;
 
+    let mut ctrl_c = listen_for_ctrl_c()?;
     let (start, notes) = (Instant::now(), Notes::new());
     let length = Duration::from_millis(span.length_ms);
     while start.elapsed() < length {
         tokio::select! {
             step = driver.step() => step?,
-            _ = tokio::signal::ctrl_c() => break,
+            _ = ctrl_c.recv() => break,
         }
         committee.require_all_running()?;
         notes.progress(&driver.progress(start.elapsed()));

@@ -39,7 +39,7 @@ use crate::ports::free_ports;
 use crate::process::Committee;
 use crate::program;
 use crate::scrape::{Histogram, Scraper};
-use crate::watch::{CERTIFICATE_LATENCY, scrape_all};
+use crate::watch::{CERTIFICATE_LATENCY, listen_for_ctrl_c, scrape_all};
 use exchange::{Exchange, held};
 use trader::{Books, Ended, Role, Trader};
 
@@ -188,13 +188,14 @@ async fn attend(
         trading.spawn(trader.run(stopped.clone(), DRAIN));
     }
 
+    let mut ctrl_c = listen_for_ctrl_c()?;
     let (start, length) = (Instant::now(), Duration::from_secs(seconds));
     let (mut has_crashed, mut was_killed) = (false, false);
     let mut tick = interval(ORACLE);
     while start.elapsed() < length {
         tokio::select! {
             _ = tick.tick() => {}
-            _ = tokio::signal::ctrl_c() => break,
+            _ = ctrl_c.recv() => break,
         }
         committee.require_all_running()?;
         let crashes = !has_crashed && start.elapsed() >= length / 2;
