@@ -40,8 +40,8 @@ pub struct DevnetArgs {
     /// Rounds of a wave: 5 keeps going against every scheduler, 4 is faster.
     #[arg(long = "w", default_value_t = 5, value_parser = clap::value_parser!(u8).range(4..=5))]
     pub(crate) wave: u8,
-    /// Least time between a validator's blocks under load, as `pacing.busy_interval_ms` of its configuration. More leaves more of this
-    /// machine to other things, and payments take longer.
+    /// Least time between a validator's blocks under load, from 0 to 100, as `pacing.busy_interval_ms` of its configuration. More leaves
+    /// more of this machine to other things, and payments take longer.
     #[arg(long, value_name = "MS", default_value_t = PacingConfig::default().busy_interval_ms, value_parser = clap::value_parser!(u64).range(..=PacingConfig::default().idle_interval_ms))]
     busy_interval_ms: u64,
     /// Keep the temporary directory.
