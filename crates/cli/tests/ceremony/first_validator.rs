@@ -16,6 +16,8 @@ const PEOPLE: [&str; 5] = ["ada", "bo", "cy", "di", "eve"];
 const EVE: usize = 4;
 /// All that the four may have to type.
 const COMMANDS_MOST: usize = 16;
+/// Commands that make key stores. Ada's are as hard to open as anybody's; the others spare the test that time.
+const SEALING: [&str; 3] = ["ceremony enrol", "ceremony run", "config join"];
 /// How long anything may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(240);
 
@@ -77,9 +79,11 @@ impl Town {
         let line = line
             .strip_prefix("quorate ")
             .expect("a command of the program");
+        let is_cheap = person != 0 && SEALING.iter().any(|command| line.starts_with(command));
         let log = std::fs::File::create(self.home(person).join(log)).unwrap();
         Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(line.split_whitespace())
+            .args(is_cheap.then_some("--scrypt-log2=10"))
             .current_dir(self.home(person))
             .env_clear()
             .env("QUORATE_ENDPOINT", format!("http://127.0.0.1:{}", port - 2))

@@ -17,6 +17,7 @@ use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 
 use crate::committee::{Committee, connect, ended, until};
 use crate::feeder::{Feeder, Paid};
+use crate::layout::pace;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 /// Whom the clients visit.
@@ -129,6 +130,8 @@ async fn require_all(committee: &Committee, paid: &[Paid]) {
 async fn nothing_acknowledged_is_lost_on_a_bad_day() {
     open_files::raise();
     let mut committee = Committee::lay_out();
+    // A day is bad by the clock, however many blocks it has.
+    pace(&committee.path(""), |pacing| pacing.busy_interval_ms = 100);
     let _silent = name(&committee);
     let small = committee.path(&format!("validator-{FULL}/data"));
     std::fs::create_dir_all(&small).unwrap();

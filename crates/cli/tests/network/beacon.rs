@@ -4,11 +4,13 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
-use quorate_files::config::Config;
+use quorate_console::client::Client;
+use quorate_files::config::{Config, PacingConfig};
 use quorate_node::net::free_address;
+use quorate_rpc::beacon::v1::GetBeaconRequest;
 use serde_json::Value;
 
-use crate::committee::{Committee, finished, until};
+use crate::committee::{Committee, finished, hurried, until, usual};
 use crate::db::move_history;
 use crate::fork::report_fork;
 use crate::layout::pace;
@@ -19,6 +21,9 @@ use crate::reseat::epoch;
 const REJECTED: Option<i32> = Some(10);
 const UNVERIFIED: Option<i32> = Some(5);
 const UNANSWERED: Option<i32> = Some(4);
+/// Heights of a devnet's beacon until its first draw, and from there to the record if a shard is missing. Newcomers have half of those.
+const EPOCH_HEIGHTS: u64 = 300;
+const TURN_HEIGHTS: u64 = 1_000;
 
 struct Beacon {
     committee: Committee,
@@ -29,6 +34,30 @@ impl Beacon {
         let mut committee = Committee::at(root.join("beacon"));
         ALL.iter().for_each(|index| committee.run(*index));
         Self { committee }
+    }
+
+    /// Gets to a height that is far off as fast as it can, and goes on from there at the pace of a chain with nothing to do.
+    async fn hurry_to(&mut self, height: u64) {
+        self.start_again(hurried);
+        self.committee.reach(&[0], height).await;
+        self.start_again(usual);
+        self.committee.reach(&ALL, height).await;
+    }
+
+    fn start_again(&mut self, change: fn(&mut PacingConfig)) {
+        ALL.iter().for_each(|index| self.committee.kill(*index));
+        pace(&self.committee.path(""), change);
+        ALL.iter().for_each(|index| self.committee.run(*index));
+    }
+
+    /// Waits until it knows the committee that is to sit next in the first shard.
+    async fn until_told_of_a_successor(&self) {
+        let client = Client::connect(&self.committee.public(0)).await.unwrap();
+        let is_told = async || {
+            let state = client.beacon().get_beacon(GetBeaconRequest {}).await;
+            state.is_ok_and(|state| state.get_ref().shards[0].ready)
+        };
+        until("the shard's next key", || self.committee.log(0), is_told).await;
     }
 
     fn path(&self, name: &str) -> String {
@@ -99,11 +128,7 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let root = directory.path();
     lay_out(root);
     let http = listen_http(&root.join("beacon/validator-3/validator.toml"));
-    // Nothing counts the shard's heights while it waits for hundreds of the beacon's.
-    pace(&root.join("shard-1"), |pacing| {
-        pacing.idle_interval_ms = 500
-    });
-    let (beacon, mut one) = (Beacon::start(root), Shard::start(root, 1));
+    let (mut beacon, mut one) = (Beacon::start(root), Shard::start(root, 1));
     beacon.committee.reach(&ALL, 1).await;
     one.committee.reach(&ALL, 1).await;
     require_no_shard(&beacon, &one);
@@ -143,8 +168,10 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
         let mut found = validators.iter().filter(|it| it["identity"] == newcomer);
         found.next().unwrap()["shards"] == serde_json::json!([1, 2])
     };
+    beacon.hurry_to(EPOCH_HEIGHTS).await;
     let drawn = async || sits(&beacon.validator(&["list"]).1);
     until("the next draw", || beacon.committee.log(0), drawn).await;
+    let drawn = beacon.committee.highest(&ALL).await;
 
     // One file, from the beacon's key down to a balance.
     let proof = root.join("account.proof").display().to_string();
@@ -206,11 +233,9 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert_eq!(got["shard"], 0);
 
     // Nobody has told the shard anything. It goes over without the newcomer, which has no process.
-    let drawn = beacon.committee.highest(&ALL).await;
-    for waited in 1..=5 {
-        // The members wait so long for newcomers.
-        beacon.committee.reach(&ALL, drawn + 100 * waited).await;
-    }
+    beacon.hurry_to(drawn + TURN_HEIGHTS / 2).await;
+    beacon.until_told_of_a_successor().await;
+    beacon.hurry_to(drawn + TURN_HEIGHTS).await;
     let turned = async || epoch(&one.committee, 1).await >= Some(1);
     until("the shard's turn", || one.committee.log(1), turned).await;
     let status = ["--json", "--endpoint", &endpoint, "epoch", "status"];
