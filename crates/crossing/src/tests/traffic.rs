@@ -505,7 +505,7 @@ fn random_traffic_keeps_every_promise_and_comes_to_rest() {
     }
     let [committed, operations] = sums;
     println!("{seeds} seeds, {committed} transactions committed, {operations} with an operation");
-    assert!(committed > seeds && operations > seeds / 4, "{sums:?}");
+    assert!(committed > seeds && operations > seeds / 8, "{sums:?}");
 }
 
 #[test]

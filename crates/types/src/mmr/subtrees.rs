@@ -296,6 +296,10 @@ mod tests {
                 }
                 prop_assert_eq!(kept.prove(size, size), Ok(None));
             }
+            // Proofs come out the same without them, but read every entry.
+            let complete = (STORED_LEVEL_MIN..u64::BITS)
+                .flat_map(|level| (0..size >> level).map(move |index| Subtree { level, index }));
+            prop_assert!(kept.stored.keys().copied().eq(complete), "{:?}", kept.stored.keys());
             // One hash for sixteen entries, and not even that.
             prop_assert!(kept.stored.len() as u64 <= size >> (STORED_LEVEL_MIN - 1));
         }
