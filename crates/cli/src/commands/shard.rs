@@ -177,9 +177,9 @@ impl Shown {
                 let certified = shard.certified.as_ref();
                 certified.map_or_else(none, |certified| output::grouped(number(certified)))
             };
-            let trouble = shard.trouble.as_deref().map(output::short_cause);
-            let stopped = shard.stopped.then(|| STOPPED.to_owned());
-            let trouble: Vec<String> = stopped.into_iter().chain(trouble).collect();
+            let trouble = shard.trouble.is_some().then_some("see below");
+            let stopped = shard.stopped.then_some(STOPPED);
+            let trouble: Vec<&str> = stopped.into_iter().chain(trouble).collect();
             [
                 shard.shard.to_string(),
                 of(|certified| certified.height),
@@ -216,11 +216,14 @@ impl Shown {
             "under way",
             "held back",
         ];
-        let channels = output::table(head, channels);
-        let network = &self.network;
-        format!(
-            "network {network}\n{shards}\nbetween them, by the word of the validators that were asked:\n{channels}"
-        )
+        let mut lines = vec![format!("network {}", self.network), shards];
+        // Each names its shard.
+        lines.extend(self.shards.iter().filter_map(|shard| shard.trouble.clone()));
+        if !self.channels.is_empty() {
+            lines.push("between them, by the word of the validators that were asked:".into());
+            lines.push(output::table(head, channels));
+        }
+        lines.join("\n")
     }
 }
 
@@ -253,5 +256,24 @@ mod tests {
         let rows = text.lines().filter(|row| row.contains(STOPPED));
         let rows: Vec<_> = rows.map(|row| row.split_whitespace().nth(1)).collect();
         assert_eq!(rows, [Some("2")], "{text}");
+    }
+
+    #[test]
+    fn every_trouble_is_told_whole() {
+        let trouble = |shard| format!("{} the remedy for {shard}", "a long story, ".repeat(9));
+        let shard = |shard| ShownShard {
+            shard,
+            certified: None,
+            trouble: Some(trouble(shard)),
+            stopped: false,
+        };
+        let shown = Shown {
+            network: String::new(),
+            shards: vec![shard(1), shard(2)],
+            channels: Vec::new(),
+        };
+        let text = shown.text();
+        let told = format!("\n{}\n{}", trouble(1), trouble(2));
+        assert!(text.ends_with(&told), "{text}");
     }
 }
