@@ -17,13 +17,14 @@ mod trace;
 use quorate_console::failure::Failure;
 
 use crate::Run;
+use crate::interrupt::tidily;
 
 pub use args::BenchArgs;
 use args::BenchCommand;
 
 /// Measures what the command line says, and fails where something is lost meanwhile.
 pub fn run(args: BenchArgs, json: bool) -> Run {
-    Box::pin(carry_out(args, json))
+    Box::pin(tidily(Box::pin(carry_out(args, json))))
 }
 
 async fn carry_out(args: BenchArgs, json: bool) -> Result<(), Failure> {

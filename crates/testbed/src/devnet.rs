@@ -18,12 +18,13 @@ use quorate_console::client;
 use quorate_console::failure::Failure;
 
 use crate::Run;
+use crate::interrupt::tidily;
 
 pub use args::DevnetArgs;
 
 /// Runs a devnet until its time is over, and fails where validators disagree or prove less than they say.
 pub fn run(args: DevnetArgs, json: bool) -> Run {
-    Box::pin(carry_out(args, json))
+    Box::pin(tidily(Box::pin(carry_out(args, json))))
 }
 
 async fn carry_out(args: DevnetArgs, json: bool) -> Result<(), Failure> {

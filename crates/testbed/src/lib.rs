@@ -16,6 +16,7 @@ pub mod bench;
 mod ceremony;
 mod check;
 pub mod devnet;
+mod interrupt;
 mod keys;
 mod layout;
 mod ports;

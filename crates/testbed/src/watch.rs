@@ -3,11 +3,9 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::Context;
 use quorate_console::notes::Notes;
 use quorate_console::output::grouped;
 use quorate_console::tell;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{Instant, timeout};
 
 use crate::process::Member;
@@ -27,11 +25,6 @@ pub(crate) const AT_ONCE: usize = 32;
 const POLL: Duration = Duration::from_millis(100);
 /// How often it is told that something still goes on.
 const TOLD_EVERY: Duration = Duration::from_secs(10);
-
-/// Keeps every Ctrl-C from here on, also one that comes while nobody waits for it.
-pub(crate) fn listen_for_ctrl_c() -> anyhow::Result<Signal> {
-    signal(SignalKind::interrupt()).context("cannot watch for SIGINT")
-}
 
 /// Does what a busy machine may take minutes for, and says so meanwhile.
 pub(crate) async fn telling<T>(what: &str, work: impl Future<Output = T>) -> T {

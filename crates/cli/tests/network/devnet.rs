@@ -1,6 +1,7 @@
 //! `quorate devnet`, and the commands that talk to what it runs.
 
 use std::io::{BufRead, BufReader, Read};
+use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -342,6 +343,47 @@ async fn ctrl_c_ends_a_devnet_that_waits_for_a_validator_just_then() {
     until("the end of the devnet", String::new, has_ended).await;
     let story: Vec<String> = story.map(Result::unwrap).collect();
     assert!(devnet.process.wait().unwrap().success(), "{story:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ctrl_c_during_a_key_ceremony_leaves_no_files() {
+    for command in [&["devnet"][..], &["bench", "bank"]] {
+        let folder = TempDir::new().unwrap();
+        let mut process = quorate(command);
+        process.env("TMPDIR", folder.path()).stderr(Stdio::null());
+        let mut process = process.spawn().unwrap();
+        let made = || std::fs::read_dir(folder.path()).unwrap().flatten();
+        let log = "validator-3/ceremony.log";
+        let has_begun = async || made().any(|network| network.path().join(log).exists());
+        until("the key ceremony", String::new, has_begun).await;
+        let own = Pid::from_raw(process.id().try_into().unwrap());
+        kill(own, Signal::SIGINT).unwrap();
+        let ended = process.wait().unwrap();
+        assert_eq!(ended.signal(), Some(Signal::SIGINT as i32), "{command:?}");
+        assert_eq!(made().count(), 0, "{command:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ctrl_c_ends_a_bench_that_computes_without_a_pause() {
+    let mut process = quorate(&["bench", "ceremony", "--members", "128"])
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    let status = format!("/proc/{}/status", process.id());
+    let catches_it = async || {
+        let status = std::fs::read_to_string(&status).unwrap();
+        let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
+        u64::from_str_radix(caught.unwrap().trim(), 16).unwrap() >> (Signal::SIGINT as i32 - 1) & 1
+            == 1
+    };
+    until("the bench's beginning", String::new, catches_it).await;
+    let own = Pid::from_raw(process.id().try_into().unwrap());
+    kill(own, Signal::SIGINT).unwrap();
+    assert_eq!(
+        process.wait().unwrap().signal(),
+        Some(Signal::SIGINT as i32)
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -193,7 +193,7 @@ async fn turn(
         attend(args, rate, sources.collect(), version, network).await
     } else {
         let wanted = rate.saturating_mul(args.warmup + args.seconds);
-        let sources = signed_transfers(network, CONNECTIONS, wanted);
+        let sources = signed_transfers(network, CONNECTIONS, wanted).await?;
         attend(args, rate, sources, version, network).await
     };
     measured.map_err(|failure| {

@@ -8,6 +8,7 @@ use tempfile::TempDir;
 
 use crate::ceremony::DEVNET_KEYS;
 use crate::layout::{Network, Plan};
+use crate::watch::telling;
 
 /// Most transfers that are signed before the start: some 450 MB of them, and a minute at a committee's limit. Signing takes
 /// processors from the validators.
@@ -31,17 +32,19 @@ pub(super) async fn lay_out(
 }
 
 /// Sources of transfers, of which so many are signed already: signing does not compete with the validators then.
-pub(super) fn signed_transfers(
+pub(super) async fn signed_transfers(
     network: &Network,
     connections: u16,
     wanted: u64,
-) -> Vec<(String, Source)> {
+) -> anyhow::Result<Vec<(String, Source)>> {
     let sources = network.transfers(connections).into_iter();
     let accounts = network.accounts.len().max(1) as u64;
     let each = wanted.min(SIGNED_AHEAD_MAX).div_ceil(accounts);
-    let prepared = sources.map(|(endpoint, mut source)| {
+    let prepared = sources.map(move |(endpoint, mut source)| {
         source.prepare(usize::try_from(each).unwrap_or(usize::MAX));
         (endpoint, source.into())
     });
-    prepared.collect()
+    let signing = tokio::task::spawn_blocking(|| prepared.collect());
+    let signed = telling("signing transfers", signing).await;
+    signed.context("cannot sign transfers")
 }

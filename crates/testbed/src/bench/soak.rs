@@ -20,9 +20,10 @@ use super::args::BenchSoakArgs;
 use super::flood::flooder::Flooder;
 use super::network::lay_out;
 use crate::check::{self, by_genesis};
+use crate::interrupt::listen_for_ctrl_c;
 use crate::layout::{Network, Plan};
 use crate::process::Committee;
-use crate::watch::{Progress, listen_for_ctrl_c};
+use crate::watch::Progress;
 use sample::{MIB, Sample, per_hour, sample};
 
 /// Connections to each validator.

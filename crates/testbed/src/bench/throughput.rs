@@ -80,7 +80,7 @@ pub(super) async fn run(args: BenchArgs, json: bool) -> Result<(), Failure> {
             Offered::Rate(rate) => rate.saturating_mul(args.seconds + args.warmup),
             Offered::Max => SIGNED_FOR_SEARCH,
         };
-        let sources = signed_transfers(&network, args.connections, wanted);
+        let sources = signed_transfers(&network, args.connections, wanted).await?;
         attend(&args, sources, &mut committee).await
     };
     committee.stop().await;

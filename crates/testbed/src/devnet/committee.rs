@@ -20,9 +20,10 @@ use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::accounts::require_executed;
 use crate::check::{self, Checked, by_genesis};
+use crate::interrupt::listen_for_ctrl_c;
 use crate::layout::{LOAD_LANE, Network};
 use crate::process::Committee;
-use crate::watch::{DRAIN, Progress, listen_for_ctrl_c, telling};
+use crate::watch::{DRAIN, Progress, telling};
 
 /// Seconds between two turns of the committee, if a devnet has no end.
 const TURN_SECONDS: u64 = 15;

@@ -27,12 +27,12 @@ use super::directory::Directory;
 use super::hints::exports;
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::{Compared, compare};
+use crate::interrupt::listen_for_ctrl_c;
 use crate::layout::{Network, Plan};
 use crate::process::Committee;
 use crate::settle::plot::svg as picture;
 use crate::settle::shown::{Summary, Written};
 use crate::settle::watch::Watch;
-use crate::watch::listen_for_ctrl_c;
 
 use driver::Driver;
 

@@ -35,6 +35,7 @@ use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check;
 use crate::check::accounts::require_executed;
+use crate::interrupt::listen_for_ctrl_c;
 use crate::layout::shards::{Pace, ShardedNetwork};
 use crate::layout::{LOAD_LANE, Network, SEND_LANE};
 use crate::process::Committee;
@@ -210,6 +211,7 @@ async fn attend(
     });
     let endpoints: BTreeMap<ShardId, Vec<String>> = endpoints.collect();
     {
+        let mut ctrl_c = listen_for_ctrl_c()?;
         let swapping = async {
             match args.load {
                 0 => std::future::pending().await,
@@ -228,7 +230,7 @@ async fn attend(
         tokio::select! {
             failure = swapping => return Err(failure),
             watched = watching => watched?,
-            _ = tokio::signal::ctrl_c() => {}
+            _ = ctrl_c.recv() => {}
         }
     }
     let seconds = start.elapsed().as_secs_f64();

@@ -34,12 +34,13 @@ use super::directory::Directory;
 use super::hints::exports;
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::{Compared, compare};
+use crate::interrupt::listen_for_ctrl_c;
 use crate::layout::{Network, Plan};
 use crate::ports::free_ports;
 use crate::process::Committee;
 use crate::program;
 use crate::scrape::{Histogram, Scraper};
-use crate::watch::{CERTIFICATE_LATENCY, listen_for_ctrl_c, scrape_all};
+use crate::watch::{CERTIFICATE_LATENCY, scrape_all};
 use exchange::{Exchange, held};
 use trader::{Books, Ended, Role, Trader};
 

@@ -1,0 +1,54 @@
+//! Ctrl-C. It ends a run with a summary once that listens for it, and anything else at once, after tidying up.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use anyhow::Context;
+use quorate_console::failure::Failure;
+use signal_hook::consts::SIGINT;
+use signal_hook::low_level::emulate_default_handler;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::oneshot;
+use tokio::time::sleep;
+
+use crate::Run;
+
+/// How long work has to come to a pause.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// Whether the command takes care of Ctrl-C by itself. Like signals, that is a matter of the whole process.
+static IS_HEARD: AtomicBool = AtomicBool::new(false);
+
+/// Keeps every Ctrl-C from here on for the caller, also one that comes while nobody waits for it.
+pub(crate) fn listen_for_ctrl_c() -> anyhow::Result<Signal> {
+    let ctrl_c = listen()?;
+    IS_HEARD.store(true, Ordering::Relaxed);
+    Ok(ctrl_c)
+}
+
+/// Does work that has processes and temporary directories. A Ctrl-C that it does not listen for drops it, and so those, and then ends
+/// the program as that signal does. Work that computes without a pause cannot be dropped, and is ended all the same.
+pub(crate) async fn tidily(work: Run) -> Result<(), Failure> {
+    let mut ctrl_c = listen()?;
+    let (tell, told) = oneshot::channel();
+    let watch = tokio::spawn(async move {
+        if ctrl_c.recv().await.is_some() && !IS_HEARD.load(Ordering::Relaxed) {
+            let _ = tell.send(());
+            sleep(GRACE).await;
+            // It ends the program in any case: by abort, if the signal does not.
+            let _ = emulate_default_handler(SIGINT);
+        }
+    });
+    // Removing files may take longer than the grace.
+    let unheard = async { told.await.inspect(|()| watch.abort()) };
+    tokio::select! {
+        biased;
+        Ok(()) = unheard => {}
+        done = work => return done,
+    }
+    Ok(emulate_default_handler(SIGINT).context("cannot end by SIGINT")?)
+}
+
+fn listen() -> anyhow::Result<Signal> {
+    signal(SignalKind::interrupt()).context("cannot watch for SIGINT")
+}
