@@ -1,5 +1,6 @@
-//! Money goes from a vault on Ethereum to a market and back, by commands alone: `cargo run --example round_trip -- PROGRAM`, where PROGRAM
-//! is `quorate`. Ethereum is a chain in memory, behind the interfaces of its nodes; the market has four validators.
+//! Money goes from a vault on Ethereum to a market and back, by commands alone:
+//! `cargo run -p quorate-contracts --example round_trip -- PROGRAM`, where PROGRAM is `quorate`.
+//! Ethereum is a chain of its own, behind made-up nodes; the market has four validators.
 
 use std::fs::{File, read_to_string};
 use std::io::{BufRead, BufReader};
@@ -8,10 +9,10 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use quorate_contracts::{Address, Chain, Fork, U256, Value, light};
+use quorate_contracts::{Chain, Fork, U256, Value, light};
 use quorate_ethereum::Deposit;
 use quorate_ethereum::mock::{Mock, Nodes};
-use quorate_types::{EthereumAddress, Hash32};
+use quorate_types::EthereumAddress;
 use serde_json::{Value as Json, json};
 use tiny_http::{Response, Server};
 
@@ -121,7 +122,7 @@ fn serve(nodes: Arc<Mutex<Nodes>>) -> String {
 }
 
 /// Lays out four validators of a market whose genesis names the vault.
-fn lay_out(program: &Path, directory: &Path, beacon: &str, vault: Address) -> Quorate {
+fn lay_out(program: &Path, directory: &Path, beacon: &str, vault: EthereumAddress) -> Quorate {
     let mut quorate = Quorate {
         program: program.canonicalize().expect("the program"),
         net: directory.to_owned(),
@@ -135,7 +136,7 @@ fn lay_out(program: &Path, directory: &Path, beacon: &str, vault: Address) -> Qu
     let genesis = quorate.net.join("genesis.json");
     let laid_out: Json = serde_json::from_str(&read_to_string(&genesis).unwrap()).unwrap();
     let key = &laid_out["group_key"];
-    let ethereum = format!("ethereum settings --beacon {beacon} --vault {vault}");
+    let ethereum = format!("ethereum settings --beacon {beacon} --vault 0x{vault}");
     let ethereum = quorate.told(&ethereum).unwrap();
     let market =
         format!("quote = {ASSET}\nbridge = {key}\ngovernance = {key}\nfeeds = []\n{ethereum}");
@@ -150,7 +151,7 @@ fn lay_out(program: &Path, directory: &Path, beacon: &str, vault: Address) -> Qu
 fn main() {
     let program = std::env::args().nth(1).expect("which program?");
     let directory = tempfile::tempdir().unwrap();
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let token = chain.deploy("TestToken", &[PAID_IN.into()]).unwrap();
     let vault = chain.deploy("QuorateVault", &[]).unwrap();
     let listed: [Value; 3] = [ASSET.into(), token.into(), PAID_IN.into()];
@@ -187,13 +188,10 @@ fn main() {
     let deposit: [Value; 4] = [owner.into(), 0_u64.into(), ASSET.into(), PAID_IN.into()];
     let deposited = chain.call(vault, "deposit", &deposit).unwrap();
     let mut told = deposited.logs.iter().filter(|log| log.address == vault);
-    let stored = chain.storage(vault).into_iter();
-    let stored = stored.map(|(place, word)| [place, word].map(|word| Hash32(word.to_be_bytes())));
     {
         let mut nodes = nodes.lock().unwrap();
-        nodes.log(told.next().unwrap().data.data.to_vec());
-        let words = stored.map(|[place, word]| (place, word)).collect();
-        nodes.mock.store(EthereumAddress(vault.into_array()), words);
+        nodes.log(told.next().unwrap().data.clone());
+        nodes.mock.store(vault, chain.storage(vault));
         (0..3).for_each(|_| nodes.end_epoch());
     }
     let credited = |it: &Quorate| it.json("ethereum status")["deposits"].clone();
@@ -205,9 +203,9 @@ fn main() {
     let from = "--from-key accounts/0.json";
     quorate.json(&format!("margin post {from} --amount {PAID_IN}"));
     assert_eq!(quorate.balances(account), [Json::Null, atoms(PAID_IN)]);
-    let friend = Address::repeat_byte(0xf7);
+    let friend = EthereumAddress([0xf7; 20]);
     let withdraw =
-        format!("ethereum withdraw {from} --to {friend} --amount {PAID_OUT} --out paid.proof");
+        format!("ethereum withdraw {from} --to 0x{friend} --amount {PAID_OUT} --out paid.proof");
     let refused = quorate.told(&withdraw).unwrap_err();
     let release = format!("margin release --asset {ASSET} --amount {PAID_OUT} {from}");
     assert!(refused.trim_end().ends_with(&release), "{refused}");
@@ -217,7 +215,7 @@ fn main() {
     let withdrawn = quorate.json(&withdraw);
     assert_eq!(withdrawn["proof"], "paid.proof");
     let id = withdrawn["transaction"].as_str().unwrap();
-    let paid = json!({ "number": 0, "destination": hex::encode(friend.into_word()) });
+    let paid = json!({ "number": 0, "destination": format!("{:0>64}", friend.to_hex()) });
     assert_eq!(quorate.json(&format!("tx show {id}"))["withdrawal"], paid);
     let left = [Json::Null, atoms(PAID_IN - PAID_OUT)];
     assert_eq!(quorate.balances(account), left);

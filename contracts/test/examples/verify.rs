@@ -1,5 +1,5 @@
-//! Verifies `.proof` files as a contract on Ethereum would: `cargo run --example verify -- PIN FILE...`, where PIN is a file with what
-//! `quorate genesis show --pin` printed.
+//! Verifies `.proof` files as a contract on Ethereum would: `cargo run -p quorate-contracts --example verify -- PIN FILE...`,
+//! where PIN is a file with what `quorate genesis show --pin` printed.
 
 use quorate_contracts::{Chain, Fork, light};
 
@@ -10,7 +10,7 @@ fn main() {
     };
     let pin = std::fs::read_to_string(pin).expect("a pinned key");
     let pin = serde_json::from_str(&pin).expect("what quorate genesis show --pin prints");
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let contract = chain
         .deploy("QuorateLight", &[light::pin(&pin)])
         .expect("a good key");

@@ -1,6 +1,7 @@
 //! What calls are encoded as, as far as these contracts need it.
 
-use revm::primitives::{Address, U256};
+use quorate_types::EthereumAddress;
+use ruint::aliases::U256;
 
 /// An argument of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,9 +24,9 @@ impl From<u64> for Value {
     }
 }
 
-impl From<Address> for Value {
-    fn from(address: Address) -> Self {
-        U256::from_be_slice(address.as_slice()).into()
+impl From<EthereumAddress> for Value {
+    fn from(address: EthereumAddress) -> Self {
+        U256::from_be_slice(&address.0).into()
     }
 }
 

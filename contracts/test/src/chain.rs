@@ -1,32 +1,42 @@
 //! The chain.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use revm::context::result::{ExecutionResult, Output};
-use revm::context::{Context, TxEnv};
-use revm::database::{CacheDB, EmptyDB};
-use revm::handler::{MainnetContext, MainnetEvm};
-use revm::primitives::hardfork::SpecId;
-use revm::primitives::{Address, Bytes, Log, TxKind, U256, keccak256};
-use revm::state::AccountInfo;
-use revm::{Database, ExecuteCommitEvm, MainBuilder, MainContext};
-use serde_json::Value as Json;
+use quorate_ethereum::api::{AccountProof, Bytes, Hex};
+use quorate_ethereum::keccak256;
+use quorate_types::{EthereumAddress, Hash32};
+use ruint::aliases::U256;
+use serde_json::{Value as Json, from_value, json};
 
 use crate::abi::{Value, encode};
+use crate::anvil::Anvil;
 use crate::compiler::CONTRACTS;
 
 /// What a transaction may take at most.
 const GAS_LIMIT: u64 = 1 << 24;
 
-/// An Ethereum of one's own.
+/// The rules of an Ethereum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fork {
+    /// The last ones without precompiles for BLS12-381.
+    Cancun,
+    /// The first ones with them.
+    Prague,
+    /// Those after that.
+    Osaka,
+}
+
+/// An Ethereum of one's own, with a block for each transaction.
 pub struct Chain {
-    evm: MainnetEvm<MainnetContext<CacheDB<EmptyDB>>>,
+    node: Anvil,
     /// Who sends transactions.
-    pub sender: Address,
+    pub sender: EthereumAddress,
     /// What the last transaction cost, all of it.
     pub gas: u64,
     /// The contract at each address.
-    contracts: HashMap<Address, &'static Json>,
+    contracts: HashMap<EthereumAddress, &'static Json>,
+    /// The places at which each account has stored something, at some time.
+    written: HashMap<EthereumAddress, BTreeSet<Hash32>>,
 }
 
 /// What a function returned, and the events on the way.
@@ -36,6 +46,15 @@ pub struct Returned {
     pub data: Vec<u8>,
     /// Events.
     pub logs: Vec<Log>,
+}
+
+/// An event.
+#[derive(Clone, Debug)]
+pub struct Log {
+    /// The contract that told of it.
+    pub address: EthereumAddress,
+    /// What it has besides its topics, encoded.
+    pub data: Vec<u8>,
 }
 
 /// Why a transaction did nothing: the name of the contract's error, or what else ended it.
@@ -59,51 +78,68 @@ impl Returned {
 
 impl Chain {
     /// An empty chain with the rules of this fork.
+    ///
+    /// # Panics
+    /// If `anvil` is not installed. All methods panic if it fails.
     #[must_use]
-    pub fn new(fork: SpecId) -> Self {
-        let context = Context::mainnet()
-            .modify_cfg_chained(|cfg| {
-                cfg.set_spec_and_mainnet_gas_params(fork);
-                cfg.disable_nonce_check = true;
-            })
-            .with_db(CacheDB::new(EmptyDB::new()));
+    pub fn new(fork: Fork) -> Self {
+        let mut node = Anvil::start(&format!("{fork:?}").to_lowercase());
+        // Time passes only when it is set.
+        node.ask("anvil_setBlockTimestampInterval", json!([0]));
         Self {
-            evm: context.build_mainnet(),
-            sender: Address::repeat_byte(0x5e),
+            node,
+            sender: EthereumAddress([0x5e; 20]),
             gas: 0,
             contracts: HashMap::new(),
+            written: HashMap::new(),
         }
     }
 
     /// Gives an account this many wei.
-    pub fn fund(&mut self, account: Address, wei: U256) {
-        let info = AccountInfo::from_balance(wei);
-        let database = &mut self.evm.ctx.journaled_state.database;
-        database.insert_account_info(account, info);
+    pub fn fund(&mut self, account: EthereumAddress, wei: U256) {
+        let params = json!([Hex(account.0), format!("{wei:#x}")]);
+        self.node.ask("anvil_setBalance", params);
     }
 
-    /// Sets the time of the blocks to come, in seconds.
+    /// Sets the time of the blocks to come, in seconds. It cannot go back.
     pub fn set_time(&mut self, seconds: u64) {
-        self.evm.ctx.block.timestamp = U256::from(seconds);
+        self.node.ask("evm_mine", json!([seconds]));
     }
 
     /// What an account has, in wei.
-    pub fn balance(&mut self, account: Address) -> U256 {
-        let database = &mut self.evm.ctx.journaled_state.database;
-        let Ok(info) = database.basic(account);
-        info.map_or(U256::ZERO, |info| info.balance)
+    pub fn balance(&mut self, account: EthereumAddress) -> U256 {
+        let params = json!([Hex(account.0), "latest"]);
+        number(&self.node.ask("eth_getBalance", params))
     }
 
-    /// What a contract has stored, place by place.
-    ///
-    /// # Panics
-    /// If there is no such contract.
-    #[must_use]
-    pub fn storage(&self, contract: Address) -> BTreeMap<U256, U256> {
-        let accounts = &self.evm.ctx.journaled_state.database.cache.accounts;
-        let stored = accounts[&contract].storage.iter();
-        let stored = stored.filter(|(_, word)| !word.is_zero());
-        stored.map(|(place, word)| (*place, *word)).collect()
+    /// Stores a word for an account, without a transaction.
+    pub fn store(&mut self, account: EthereumAddress, place: Hash32, word: Hash32) {
+        let params = json!([Hex(account.0), Hex(place.0), Hex(word.0)]);
+        self.node.ask("anvil_setStorageAt", params);
+        self.written.entry(account).or_default().insert(place);
+    }
+
+    /// What an account has stored, place by place.
+    pub fn storage(&mut self, account: EthereumAddress) -> BTreeMap<Hash32, Hash32> {
+        let places = self.written.get(&account).into_iter().flatten();
+        let stored = places.map(|place| {
+            let params = json!([Hex(account.0), Hex(place.0), "latest"]);
+            (*place, hash(&self.node.ask("eth_getStorageAt", params)))
+        });
+        stored.filter(|(_, word)| *word != Hash32::ZERO).collect()
+    }
+
+    /// Ends a block, and gives the root of its state.
+    pub fn state_root(&mut self) -> Hash32 {
+        self.node.ask("evm_mine", json!([]));
+        let params = json!(["latest", false]);
+        hash(&self.node.ask("eth_getBlockByNumber", params)["stateRoot"])
+    }
+
+    /// What `eth_getProof` answers about a place of an account.
+    pub fn account_proof(&mut self, account: EthereumAddress, place: Hash32) -> AccountProof {
+        let params = json!([Hex(account.0), [Hex(place.0)], "latest"]);
+        from_value(self.node.ask("eth_getProof", params)).expect("a proof")
     }
 
     /// Deploys a contract.
@@ -113,7 +149,7 @@ impl Chain {
     ///
     /// # Panics
     /// If there is no contract of this name.
-    pub fn deploy(&mut self, name: &str, arguments: &[Value]) -> Result<Address, Refusal> {
+    pub fn deploy(&mut self, name: &str, arguments: &[Value]) -> Result<EthereumAddress, Refusal> {
         self.deploy_with(name, U256::ZERO, arguments)
     }
 
@@ -129,13 +165,13 @@ impl Chain {
         name: &str,
         wei: U256,
         arguments: &[Value],
-    ) -> Result<Address, Refusal> {
+    ) -> Result<EthereumAddress, Refusal> {
         let contract = CONTRACTS.get(name).expect("a contract of this name");
         let code = contract["bytecode"].as_str().unwrap();
         let mut code = hex::decode(&code[2..]).unwrap();
         code.extend(encode(arguments));
-        let deployed = self.transact(contract, TxKind::Create, wei, code)?;
-        let address = Address::from_slice(&deployed.data);
+        let deployed = self.transact(contract, None, wei, code)?;
+        let address = EthereumAddress(deployed.data.try_into().unwrap());
         self.contracts.insert(address, contract);
         Ok(address)
     }
@@ -149,7 +185,7 @@ impl Chain {
     /// If it has no function of this name.
     pub fn call(
         &mut self,
-        to: Address,
+        to: EthereumAddress,
         function: &str,
         arguments: &[Value],
     ) -> Result<Returned, Refusal> {
@@ -161,7 +197,7 @@ impl Chain {
     /// # Panics
     /// As [`Self::call`].
     #[must_use]
-    pub fn encoded(&self, to: Address, function: &str, arguments: &[Value]) -> Vec<u8> {
+    pub fn encoded(&self, to: EthereumAddress, function: &str, arguments: &[Value]) -> Vec<u8> {
         let functions = self.contracts[&to]["selectors"].as_object().unwrap();
         let start = format!("{function}(");
         let found = functions.iter().find(|(name, _)| name.starts_with(&start));
@@ -178,43 +214,90 @@ impl Chain {
     ///
     /// # Panics
     /// If the sender does not have so much, or no contract was deployed there.
-    pub fn send(&mut self, to: Address, wei: U256, data: &[u8]) -> Result<Returned, Refusal> {
-        self.transact(self.contracts[&to], TxKind::Call(to), wei, data.to_vec())
+    pub fn send(
+        &mut self,
+        to: EthereumAddress,
+        wei: U256,
+        data: &[u8],
+    ) -> Result<Returned, Refusal> {
+        self.transact(self.contracts[&to], Some(to), wei, data.to_vec())
     }
 
+    /// Without a receiver the data are code that is deployed, and its address is returned.
     fn transact(
         &mut self,
         contract: &Json,
-        kind: TxKind,
+        to: Option<EthereumAddress>,
         wei: U256,
         data: Vec<u8>,
     ) -> Result<Returned, Refusal> {
-        let transaction = TxEnv {
-            caller: self.sender,
-            kind,
-            value: wei,
-            data: data.into(),
-            gas_limit: GAS_LIMIT,
-            ..TxEnv::default()
-        };
-        let result = self.evm.transact_commit(transaction).unwrap();
-        self.gas = result.gas().tx_gas_used();
-        match result {
-            ExecutionResult::Success { output, logs, .. } => {
-                let data = match output {
-                    Output::Call(data) => data.to_vec(),
-                    Output::Create(_, address) => address.unwrap().to_vec(),
-                };
-                Ok(Returned { data, logs })
-            }
-            ExecutionResult::Revert { output, .. } => Err(error_of(contract, &output)),
-            ExecutionResult::Halt { reason, .. } => Err(format!("{reason:?}")),
+        let transaction = json!({
+            "from": Hex(self.sender.0),
+            "to": to.map(|to| Hex(to.0)),
+            "value": format!("{wei:#x}"),
+            "input": Bytes(data),
+            "gas": format!("{GAS_LIMIT:#x}"),
+            "gasPrice": "0x0",
+        });
+        let receipt = self
+            .node
+            .ask("eth_sendTransactionSync", json!([transaction]));
+        self.gas = number(&receipt["gasUsed"]).to();
+        let id = &receipt["transactionHash"];
+        let call = self.trace(id, json!({ "tracer": "callTracer" }));
+        let output = call.get("output").map(bytes).unwrap_or_default();
+        if receipt["status"] != "0x1" {
+            return Err(match call["error"].as_str().unwrap() {
+                "execution reverted" => error_of(contract, &output),
+                other => other.to_owned(),
+            });
+        }
+        self.note_writes(id);
+        let logs = receipt["logs"].as_array().unwrap().iter().map(|log| Log {
+            address: address(&log["address"]),
+            data: bytes(&log["data"]),
+        });
+        Ok(Returned {
+            data: to.map_or_else(|| bytes(&receipt["contractAddress"]), |_| output),
+            logs: logs.collect(),
+        })
+    }
+
+    fn trace(&mut self, transaction: &Json, how: Json) -> Json {
+        let params = json!([transaction, how]);
+        self.node.ask("debug_traceTransaction", params)
+    }
+
+    /// Nodes do not list an account's places.
+    fn note_writes(&mut self, transaction: &Json) {
+        let how = json!({ "tracer": "prestateTracer", "tracerConfig": { "diffMode": true } });
+        let changed = self.trace(transaction, how);
+        for (account, after) in changed["post"].as_object().unwrap() {
+            let places = after["storage"].as_object().into_iter().flatten();
+            let written = self.written.entry(address(&json!(account))).or_default();
+            written.extend(places.map(|(place, _)| hash(&json!(place))));
         }
     }
 }
 
+fn number(hex: &Json) -> U256 {
+    hex.as_str().unwrap().parse().unwrap()
+}
+
+fn bytes(hex: &Json) -> Vec<u8> {
+    from_value::<Bytes>(hex.clone()).unwrap().0
+}
+
+fn hash(hex: &Json) -> Hash32 {
+    Hash32(bytes(hex).try_into().unwrap())
+}
+
+fn address(hex: &Json) -> EthereumAddress {
+    EthereumAddress(bytes(hex).try_into().unwrap())
+}
+
 /// The name of the error that a contract gave up with; what it said, in hexadecimal, if that is none of its own.
-fn error_of(contract: &Json, output: &Bytes) -> Refusal {
+fn error_of(contract: &Json, output: &[u8]) -> Refusal {
     let entries = contract["abi"].as_array().unwrap().iter();
     let mut errors = entries.filter(|entry| entry["type"] == "error");
     let found = errors.find(|error| {
@@ -223,7 +306,7 @@ fn error_of(contract: &Json, output: &Bytes) -> Refusal {
             .map(|input| input["type"].as_str().unwrap())
             .collect();
         let text = format!("{}({})", error["name"].as_str().unwrap(), types.join(","));
-        output.get(..4) == Some(&keccak256(text)[..4])
+        output.get(..4) == Some(&keccak256(&[text.as_bytes()]).0[..4])
     });
     found.map_or_else(
         || hex::encode(output),

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 
-use revm::primitives::keccak256;
+use quorate_ethereum::keccak256;
 use serde_json::Value as Json;
 
 /// Every contract of the folder above, and of this one, by its name.
@@ -19,7 +19,7 @@ pub(crate) static CONTRACTS: LazyLock<Json> = LazyLock::new(|| {
         .iter()
         .map(|path| std::fs::read(path).unwrap())
         .collect();
-    let kept = here.join(format!("target/{:x}.json", keccak256(read.concat())));
+    let kept = here.join(format!("target/{}.json", keccak256(&[&read.concat()])));
     if let Ok(compiled) = std::fs::read(&kept) {
         return serde_json::from_slice(&compiled).unwrap();
     }

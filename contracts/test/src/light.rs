@@ -2,7 +2,7 @@
 
 use blst::min_sig::{PublicKey, Signature};
 use quorate_types::{Claim, KeySource, ProofBundle};
-use revm::primitives::U256;
+use ruint::aliases::U256;
 use serde_json::Value as Json;
 
 use crate::abi::Value;

@@ -4,7 +4,7 @@ use quorate_contracts::{Chain, Fork};
 
 #[test]
 fn texts_of_every_shape_have_the_librarys_hash() {
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let contract = chain.deploy("Blake3Test", &[]).unwrap();
     // Around the ends of blocks and chunks, and trees that are not full.
     let lengths = [

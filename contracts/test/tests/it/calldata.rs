@@ -21,7 +21,7 @@ fn files_verify_through_the_npm_package() {
         "is js/ built? cd js && npm ci && npm run build"
     );
     let made: Vec<Json> = serde_json::from_slice(&made.stdout).unwrap();
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     for entry in &made {
         let what = entry["what"].as_str().unwrap();
         let pin = bytes_of(&entry["pin"]);

@@ -1,10 +1,10 @@
 //! A contract that asks `QuorateLight`, and reads what it says.
 
 use quorate_contracts::committee::{Committee, above, siblings};
-use quorate_contracts::{Address, Chain, Fork, U256, Value, light};
+use quorate_contracts::{Chain, Fork, U256, Value, light};
 use quorate_types::{
     Account, AccountId, AccountLayout, AssetId, BalanceDelta, Bucket, Claim, Delta, Encode,
-    IdentityKey, MerklePath, Outcome, Receipt, RejectCode, TransactionId,
+    EthereumAddress, IdentityKey, MerklePath, Outcome, Receipt, RejectCode, TransactionId,
 };
 
 const SELLER: AccountId = AccountId([0x3e; 32]);
@@ -39,14 +39,14 @@ fn paid(account: AccountId, asset: u32, change: i128) -> Claim {
 #[test]
 fn ether_goes_to_whoever_proves_the_payment() {
     let committee = Committee::new(1);
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     chain.fund(chain.sender, U256::from(5_000));
     // Between the heights 8000 and 9000.
     chain.set_time(1_700_000_008);
     let light = chain
         .deploy("QuorateLight", &[light::pin(&committee.pin())])
         .unwrap();
-    let buyer = Address::repeat_byte(0xb0);
+    let buyer = EthereumAddress([0xb0; 20]);
     let id = hex::decode(committee.pin()["chain"].as_str().unwrap()).unwrap();
     let terms = [
         light.into(),
@@ -92,7 +92,7 @@ fn balances_are_read_from_accounts() {
     account
         .free
         .extend([(AssetId(1), u128::MAX), (AssetId(258), 77)]);
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let contract = chain.deploy("ValuesTest", &[]).unwrap();
     let mut free =
         |bytes: &[u8], asset: u64| chain.call(contract, "free", &[bytes.into(), asset.into()]);
@@ -134,7 +134,7 @@ fn changes_are_read_from_receipts_of_a_market() {
         },
     };
     let bytes = receipt.to_bytes();
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let contract = chain.deploy("ValuesTest", &[]).unwrap();
     // Collateral that becomes free is no payment.
     for (asset, atoms) in [

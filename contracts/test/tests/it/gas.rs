@@ -1,10 +1,10 @@
 //! What transactions cost that verify. Gas is exact: the same on every machine.
 
 use quorate_contracts::committee::{Committee, above, siblings};
-use quorate_contracts::{Address, Chain, Fork, light};
+use quorate_contracts::{Chain, Fork, light};
 use quorate_types::{
-    Account, AccountId, AccountLayout, AssetId, Claim, Delta, Hash32, IdentityKey, MerklePath,
-    Outcome, Receipt, TransactionId,
+    Account, AccountId, AccountLayout, AssetId, Claim, Delta, EthereumAddress, Hash32, IdentityKey,
+    MerklePath, Outcome, Receipt, TransactionId,
 };
 
 use crate::proved::{bytes_of, files};
@@ -49,7 +49,7 @@ fn claims() -> [(&'static str, Claim, u64); 3] {
     ]
 }
 
-fn deploy(fork: Fork, pin: &serde_json::Value) -> (Chain, Address) {
+fn deploy(fork: Fork, pin: &serde_json::Value) -> (Chain, EthereumAddress) {
     let mut chain = Chain::new(fork);
     let contract = chain.deploy("QuorateLight", &[light::pin(pin)]).unwrap();
     (chain, contract)
@@ -58,7 +58,7 @@ fn deploy(fork: Fork, pin: &serde_json::Value) -> (Chain, Address) {
 #[test]
 fn verifying_stays_below_its_limits() {
     let committee = Committee::new(1);
-    let forks = [Fork::PRAGUE, Fork::OSAKA];
+    let forks = [Fork::Prague, Fork::Osaka];
     let mut rows: Vec<(String, Vec<u64>)> = Vec::new();
     for (name, claim, most) in claims() {
         let file = committee.prove(1_000_000, claim);

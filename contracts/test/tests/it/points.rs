@@ -40,7 +40,7 @@ fn with_prime(y: &[U256], subtract: bool) -> [U256; 2] {
 fn no_other_y_will_do() {
     let entry = named("finality under a beacon's key");
     let file = bytes_of(&entry["file"]);
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let contract = chain
         .deploy("QuorateLight", &[light::pin(&entry["pin"])])
         .unwrap();
@@ -82,7 +82,7 @@ fn a_call_that_ends_early_proves_nothing() {
     let committee = Committee::new(1);
     let content = Hash32([7; 32]);
     let file = committee.prove(9, Claim::Finality { content });
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let contract = chain
         .deploy("QuorateLight", &[light::pin(&committee.pin())])
         .unwrap();
@@ -105,7 +105,7 @@ fn a_bad_point_burns_what_the_pairing_gets() {
     // x = 4 is on the curve and outside the subgroup.
     file[31..79].fill(0);
     (file[31], file[78]) = (0x80, 4);
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let contract = chain
         .deploy("QuorateLight", &[light::pin(&entry["pin"])])
         .unwrap();
@@ -122,7 +122,7 @@ fn a_learnt_key_costs_no_second_pairing() {
     let entry = named("finality under a beacon's key");
     let file = bytes_of(&entry["file"]);
     let arguments = light::arguments(&file);
-    let mut chain = Chain::new(Fork::PRAGUE);
+    let mut chain = Chain::new(Fork::Prague);
     let contract = chain
         .deploy("QuorateLight", &[light::pin(&entry["pin"])])
         .unwrap();
@@ -182,9 +182,9 @@ fn a_learnt_key_costs_no_second_pairing() {
 fn without_precompiles_there_is_no_contract() {
     let pin = light::pin(&Committee::new(1).pin());
     for (fork, deploys) in [
-        (Fork::CANCUN, false),
-        (Fork::PRAGUE, true),
-        (Fork::OSAKA, true),
+        (Fork::Cancun, false),
+        (Fork::Prague, true),
+        (Fork::Osaka, true),
     ] {
         let contract = Chain::new(fork).deploy("QuorateLight", std::slice::from_ref(&pin));
         let expected = (!deploys).then(|| "NoPrecompiles".to_owned());
@@ -193,6 +193,6 @@ fn without_precompiles_there_is_no_contract() {
     // Zeros for a key, which would stand for the identity.
     let mut nobody = words(&pin);
     nobody[4..].fill(U256::ZERO);
-    let refusal = Chain::new(Fork::PRAGUE).deploy("QuorateLight", &[Value::Words(nobody)]);
+    let refusal = Chain::new(Fork::Prague).deploy("QuorateLight", &[Value::Words(nobody)]);
     assert_eq!(refusal.unwrap_err(), "NoPoint");
 }

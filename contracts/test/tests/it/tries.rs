@@ -1,38 +1,48 @@
-//! Tries that another library makes are read by `quorate-ethereum`, word by word.
+//! Tries that a node makes are read by `quorate-ethereum`, word by word, and its mock makes the same ones.
 
-use std::collections::BTreeMap;
-
-use alloy_trie::root::storage_root_unhashed;
-use quorate_contracts::U256;
-use quorate_ethereum::api::Bytes;
+use quorate_contracts::{Chain, Fork};
+use quorate_ethereum::api::{AccountProof, Bytes};
 use quorate_ethereum::mock::Mock;
 use quorate_ethereum::{Deposit, TrieNode, keccak256, storage_root, stored_word};
+use quorate_types::{EthereumAddress, Hash32};
+
+/// The root of an account's storage, and the word at a place, as a proof shows them under the root of a state.
+fn read(
+    state: Hash32,
+    account: EthereumAddress,
+    place: Hash32,
+    proof: &AccountProof,
+) -> [Hash32; 2] {
+    let nodes = |nodes: &[Bytes]| -> Vec<_> {
+        let nodes = nodes.iter();
+        nodes.map(|node| TrieNode(node.0.clone())).collect()
+    };
+    let root = storage_root(&state, &account, &nodes(&proof.account_proof)).unwrap();
+    let word = stored_word(&root, &place, &nodes(&proof.storage_proof[0].proof));
+    [root, word.unwrap()]
+}
 
 #[test]
-fn another_library_makes_the_tries_that_are_read() {
-    let mut ethereum = Mock::new(1);
-    let vault = ethereum.vault();
+fn a_node_makes_the_tries_that_are_read() {
+    let mut chain = Chain::new(Fork::Prague);
+    let mut mock = Mock::new(1);
+    let vault = mock.vault();
     for count in [1, 2, 17, 60] {
         let word = |number: u64| (Deposit::place(number), keccak256(&[&number.to_be_bytes()]));
-        let words: BTreeMap<_, _> = (0..count).map(word).collect();
-        let expected = words
-            .iter()
-            .map(|(place, word)| (place.0.into(), U256::from_be_bytes(word.0)));
-        let expected = storage_root_unhashed(expected);
-        ethereum.store(vault, words.clone());
-        ethereum.end_epoch();
-        let slot = ethereum.final_slot();
-        let state = ethereum.state_root(slot).unwrap();
-        let nodes = |nodes: &[Bytes]| -> Vec<_> {
-            let nodes = nodes.iter();
-            nodes.map(|node| TrieNode(node.0.clone())).collect()
-        };
-        for (place, word) in &words {
-            let proof = ethereum.account_proof(slot, &vault, place).unwrap();
-            let root = storage_root(&state, &vault, &nodes(&proof.account_proof)).unwrap();
-            assert_eq!(root.0, expected.0, "{count} words");
-            let found = stored_word(&root, place, &nodes(&proof.storage_proof[0].proof));
-            assert_eq!(found, Ok(*word), "{count} words");
+        let words: Vec<_> = (0..count).map(word).collect();
+        for &(place, word) in &words {
+            chain.store(vault, place, word);
+        }
+        let state = chain.state_root();
+        mock.store(vault, chain.storage(vault));
+        mock.end_epoch();
+        let slot = mock.final_slot();
+        for (place, word) in words {
+            let found = read(state, vault, place, &chain.account_proof(vault, place));
+            assert_eq!(found[1], word, "{count} words");
+            let proof = mock.account_proof(slot, &vault, &place).unwrap();
+            let made_up = read(mock.state_root(slot).unwrap(), vault, place, &proof);
+            assert_eq!(made_up, found, "{count} words");
         }
     }
 }

@@ -1,11 +1,11 @@
 //! `QuorateVault` between a token and a market's receipts. The example `round_trip` has a whole market.
 
 use quorate_contracts::committee::{Committee, above, siblings};
-use quorate_contracts::{Address, Chain, Fork, Refusal, Returned, U256, Value, light};
+use quorate_contracts::{Chain, Fork, Refusal, Returned, U256, Value, light};
 use quorate_ethereum::Deposit;
 use quorate_types::{
-    AccountId, AssetId, BalanceDelta, Bucket, Claim, Hash32, IdentityKey, MarketEvent, MerklePath,
-    Outcome, Receipt, TransactionId,
+    AccountId, AssetId, BalanceDelta, Bucket, Claim, EthereumAddress, Hash32, IdentityKey,
+    MarketEvent, MerklePath, Outcome, Receipt, TransactionId,
 };
 
 const QUOTE: AssetId = AssetId(1);
@@ -16,8 +16,8 @@ const CAP: u64 = 1_000;
 /// A token, and its vault for a market.
 struct World {
     chain: Chain,
-    token: Address,
-    vault: Address,
+    token: EthereumAddress,
+    vault: EthereumAddress,
 }
 
 fn word(bytes: &[u8; 32]) -> U256 {
@@ -26,7 +26,7 @@ fn word(bytes: &[u8; 32]) -> U256 {
 
 impl World {
     fn new() -> Self {
-        let mut chain = Chain::new(Fork::PRAGUE);
+        let mut chain = Chain::new(Fork::Prague);
         let token = chain.deploy("TestToken", &[SUPPLY.into()]).unwrap();
         let vault = chain.deploy("QuorateVault", &[]).unwrap();
         let quote = || Value::from(u64::from(QUOTE.0));
@@ -62,7 +62,7 @@ impl World {
         }
     }
 
-    fn balance(&mut self, holder: Address) -> U256 {
+    fn balance(&mut self, holder: EthereumAddress) -> U256 {
         let balance = self.chain.call(self.token, "balanceOf", &[holder.into()]);
         balance.unwrap().word(0)
     }
@@ -143,12 +143,11 @@ fn money_goes_in_and_out_once_each() {
             asset: QUOTE,
             amount,
         };
-        let found = stored[&word(&Deposit::place(number).0)];
-        assert_eq!(found, word(&deposit.hash().0));
+        assert_eq!(stored[&Deposit::place(number)], deposit.hash());
     }
 
-    let friend = Address::repeat_byte(0xf7);
-    let address = Hash32(friend.into_word().0);
+    let friend = EthereumAddress([0xf7; 20]);
+    let address = Hash32(U256::from_be_slice(&friend.0).to_be_bytes());
     let [first, second] = [0, 1].map(|number| [withdrawn(number, address, 30)]);
     let committee = Committee::new(1);
     // What `QuorateLight` refuses with goes through as it is.

@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 
-use quorate_contracts::{Address, Chain, Fork, Refusal, Value, light};
+use quorate_contracts::{Chain, Fork, Refusal, Value, light};
+use quorate_types::EthereumAddress;
 use serde_json::Value as Json;
 
 use crate::proved::{bytes_of, compare, files};
@@ -49,7 +50,7 @@ fn changed(file: &[u8], change: &Json) -> Vec<u8> {
 
 fn all_on(fork: Fork) {
     let mut chain = Chain::new(fork);
-    let mut contracts: HashMap<String, Result<Address, Refusal>> = HashMap::new();
+    let mut contracts: HashMap<String, Result<EthereumAddress, Refusal>> = HashMap::new();
     let (mut verified, mut tampered) = (0, 0);
     for entry in files() {
         let what = entry["what"].as_str().unwrap();
@@ -99,10 +100,10 @@ fn all_on(fork: Fork) {
 
 #[test]
 fn all_vectors_on_prague() {
-    all_on(Fork::PRAGUE);
+    all_on(Fork::Prague);
 }
 
 #[test]
 fn all_vectors_on_osaka() {
-    all_on(Fork::OSAKA);
+    all_on(Fork::Osaka);
 }
