@@ -128,6 +128,8 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let root = directory.path();
     lay_out(root);
     let http = listen_http(&root.join("beacon/validator-3/validator.toml"));
+    // No heights pass there by themselves: its members must not wait for any.
+    pace(&root.join("shard-1"), |it| *it = PacingConfig::resting());
     let (mut beacon, mut one) = (Beacon::start(root), Shard::start(root, 1));
     beacon.committee.reach(&ALL, 1).await;
     one.committee.reach(&ALL, 1).await;

@@ -63,7 +63,10 @@ pub(crate) struct Dealer {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Said {
-    Named,
+    /// Who sits next, in place of the word with this number. Once that is ordered, the next word need not wait.
+    Named {
+        after: u64,
+    },
     Enrolled,
     Dealt,
     /// For a shard where nobody sits.
@@ -417,26 +420,24 @@ impl Dealer {
     /// Says who sits next.
     #[inline]
     fn name(&mut self, progress: &Progress, members: Vec<IdentityKey>, quorum: Option<u16>) {
-        if self.is_on_its_way(Said::Named, progress.height) {
-            return;
-        }
         let own = progress.sitting.get(self.shared.me.position());
         let known = own.and_then(|sitter| sitter.named.as_ref());
+        let after = known.map_or(0, |known| known.sequence);
+        let word = Said::Named { after };
+        if self.is_on_its_way(word, progress.height) {
+            return;
+        }
         let mut seats = Seats {
             chain: self.shared.committee.chain(),
             epoch: progress.epoch,
-            sequence: sequence_after(known.map_or(0, |known| known.sequence)),
+            sequence: sequence_after(after),
             by: self.identity.public(),
             seats: members,
             quorum,
             signature: IdentitySignature([0; IdentitySignature::LENGTH]),
         };
         seats.signature = self.identity.sign(DomainTag::Seats, &seats.signed_bytes());
-        self.say(
-            Said::Named,
-            progress.height,
-            std::iter::once(Duty::Seats(seats)),
-        );
+        self.say(word, progress.height, std::iter::once(Duty::Seats(seats)));
     }
 
     /// Says in the log who has to enrol before the key can be reshared.
