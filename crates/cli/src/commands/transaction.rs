@@ -30,6 +30,7 @@ use super::follow::{self, Destination};
 use super::run::Stop;
 use crate::args::{SigningArgs, TransactionCommand, TrustArgs, Wait};
 use crate::owner::NOBODYS;
+use effects::ShownFee;
 pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 use handed::rejected;
 pub(crate) use handed::{Handed, Signed};
@@ -54,6 +55,11 @@ pub(crate) struct Shown {
     agreed: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deltas: Vec<ShownDelta>,
+    /// Known to whoever made the payment: a receipt does not say what went to another shard.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fee: Option<ShownFee>,
+    #[serde(skip)]
+    outcome: Option<Outcome>,
     #[serde(skip_serializing_if = "Option::is_none")]
     withdrawal: Option<ShownWithdrawal>,
     /// What became of it on another shard.
@@ -77,6 +83,8 @@ impl Shown {
             height: None,
             agreed: None,
             deltas: Vec::new(),
+            fee: None,
+            outcome: None,
             withdrawal: None,
             arrived: None,
             had_committed: false,
@@ -117,6 +125,20 @@ pub(crate) enum Order {
 }
 
 impl Order {
+    /// What a payment with this outcome cost.
+    fn fee(&self, outcome: &Outcome) -> Option<ShownFee> {
+        match *self {
+            Self::Pay {
+                asset,
+                amount,
+                abroad,
+                ..
+            } => ShownFee::of(outcome, abroad.map(|_| (asset, amount))),
+            Self::PayNew { .. } => ShownFee::of(outcome, None),
+            Self::Open | Self::Atomic { .. } | Self::Cancel { .. } => None,
+        }
+    }
+
     fn body(&self, owner: IdentityKey, sub: u32) -> Body {
         let from = AccountId::derive(&owner, sub);
         match *self {
@@ -293,6 +315,7 @@ pub(crate) async fn carry_out(
         }
         Err(failure) => return Err(failure),
     };
+    shown.fee = shown.outcome.as_ref().and_then(|it| order.fee(it));
     if let Order::Atomic { had_committed, .. } = order {
         shown.had_committed = *had_committed;
     }
@@ -488,6 +511,7 @@ fn judge(
     }
     shown.deltas = ShownDelta::all(&receipt.outcome);
     shown.withdrawal = ShownWithdrawal::of(&receipt.outcome);
+    shown.outcome = Some(receipt.outcome);
     Ok(None)
 }
 
@@ -522,6 +546,9 @@ pub(crate) fn text(shown: &Shown) -> String {
     }
     for delta in &shown.deltas {
         text.push_str(&format!("changed      {}\n", delta.text()));
+    }
+    if let Some(fee) = &shown.fee {
+        text.push_str(&format!("fee          {}\n", fee.text()));
     }
     if let Some(withdrawal) = &shown.withdrawal {
         text.push_str(&format!("withdrawal   {}\n", withdrawal.text()));

@@ -48,7 +48,10 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
         let at = ["--endpoint", &endpoint, "--genesis", &genesis];
         let output = finished(&[&["--json", "tx"], what, &keys, &at].concat());
         let told = String::from_utf8_lossy(&output.stderr).into_owned();
-        (output.status.code(), told)
+        (
+            output.status.code(),
+            told + str::from_utf8(&output.stdout).unwrap(),
+        )
     };
 
     let (code, told) = tx(&["create-account"], &newcomer);
@@ -61,6 +64,8 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let pay = ["transfer", "--to-new", owner, "--amount", "7"];
     let (code, told) = tx(&pay, &payer);
     assert_eq!(code, Some(0), "{told}");
+    let paid: Value = serde_json::from_str(&told[told.find('{').unwrap()..]).unwrap();
+    assert_eq!(paid["fee"]["atoms"], "21", "{told}");
     let show = ["--json", "account", "show", account, "--endpoint"];
     let shown = finished(&[&show[..], &[&endpoint, "--genesis", &genesis]].concat());
     let shown: Value = serde_json::from_slice(&shown.stdout).unwrap();

@@ -1,6 +1,8 @@
 //! What a receipt says was done, for people and machines.
 
-use quorate_types::{BalanceDelta, Bucket, Delta, MarketEvent, Outcome};
+use std::collections::BTreeMap;
+
+use quorate_types::{AssetId, BalanceDelta, Bucket, Delta, MarketEvent, Outcome};
 use serde::Serialize;
 
 /// What a transaction did to an account's balance of an asset.
@@ -55,6 +57,39 @@ impl ShownDelta {
         } = self;
         let balance = balance.map_or_else(String::new, |balance| format!(", {balance}"));
         format!("{account} asset {asset}: {atoms} atoms{balance}")
+    }
+}
+
+/// What a payment cost besides its amount.
+#[derive(Serialize)]
+pub(crate) struct ShownFee {
+    asset: u32,
+    atoms: String,
+}
+
+impl ShownFee {
+    /// What accounts lost by a payment and neither others got nor was `sent` to another shard. None if that is nothing, and on markets.
+    pub(crate) fn of(outcome: &Outcome, sent: Option<(AssetId, u128)>) -> Option<Self> {
+        let Outcome::Applied { deltas } = outcome else {
+            return None;
+        };
+        let mut sums = BTreeMap::new();
+        if let Some((asset, amount)) = sent {
+            sums.insert(asset, i128::try_from(amount).ok()?);
+        }
+        for delta in deltas {
+            let sum = sums.entry(delta.asset).or_default();
+            *sum = delta.change.checked_add(*sum)?;
+        }
+        let (asset, sum) = sums.into_iter().find(|(_, sum)| *sum < 0)?;
+        Some(Self {
+            asset: asset.0,
+            atoms: sum.unsigned_abs().to_string(),
+        })
+    }
+
+    pub(crate) fn text(&self) -> String {
+        format!("asset {}: {} atoms", self.asset, self.atoms)
     }
 }
 
