@@ -8,9 +8,8 @@ use quorate_crossing::{AuditError, Supply, audit};
 use quorate_types::ShardId;
 use serde::Serialize;
 
-use crate::client::Client;
 use crate::failure::{Failure, Kind, OrFail};
-use crate::shards::{Shards, given_for};
+use crate::shards::{Shards, connect, given_for};
 use crate::supply::SupplyLine;
 
 /// How often a shard is asked for a newer line than one that others are ahead of.
@@ -107,7 +106,7 @@ async fn ask(
     let (before, from) = endpoints.split_at(turn % endpoints.len().max(1));
     for endpoint in from.iter().chain(before) {
         let asked = async {
-            let client = Client::connect(endpoint).await?;
+            let client = connect(endpoint).await?;
             let line = SupplyLine::fetch(&client, shard).await?;
             let supply = line.verify(shards)?;
             Ok::<_, Failure>((line, supply))

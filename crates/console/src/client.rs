@@ -46,6 +46,12 @@ pub struct Client {
 impl Client {
     /// Connects to `http://HOST:PORT`, `https://HOST` behind TLS, or `unix:PATH`.
     pub async fn connect(endpoint: &str) -> Result<Self, Failure> {
+        let flags = "--endpoint URL, or --admin URL for operators' commands";
+        Self::connect_by(endpoint, flags).await
+    }
+
+    /// The same, where other flags name the listener: a failure points to those.
+    pub(crate) async fn connect_by(endpoint: &str, flags: &str) -> Result<Self, Failure> {
         let secured = endpoint.starts_with("https:");
         let failed = |error: tonic::transport::Error| {
             let more = if secured {
@@ -54,7 +60,7 @@ impl Client {
                 ""
             };
             let error = anyhow!(error).context(format!(
-                "cannot reach {endpoint}: is a validator listening there? (--endpoint URL, or --admin URL for operators' commands{more})"
+                "cannot reach {endpoint}: is a validator listening there? ({flags}{more})"
             ));
             Failure::new(Kind::Endpoint, error)
         };

@@ -9,6 +9,7 @@ use quorate_light::TrustedKey;
 use quorate_types::{Genesis, Network, ShardId};
 
 use crate::chain_key::ChainKey;
+use crate::client::Client;
 use crate::failure::{Failure, Kind, OrFail};
 
 /// Where each shard can be asked.
@@ -89,6 +90,11 @@ impl Shards {
         }
         Ok(sorted)
     }
+}
+
+/// Connects to a listener that was given for a shard.
+pub async fn connect(endpoint: &str) -> Result<Client, Failure> {
+    Client::connect_by(endpoint, "--shard SHARD=URL").await
 }
 
 /// For errors: whose answer they are about.

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_console::shards::{Shards, given_for};
+use quorate_console::shards::{Shards, connect, given_for};
 use quorate_console::trust::unverified;
 use quorate_node::time::unix_millis;
 use quorate_rpc::crossing::v1::Channel;
@@ -118,7 +117,7 @@ async fn ask(shards: &Shards, shard: ShardId, endpoints: &[String]) -> Result<An
 }
 
 async fn ask_one(shards: &Shards, shard: ShardId, endpoint: &str) -> Result<Answer, Failure> {
-    let client = Client::connect(endpoint).await?;
+    let client = connect(endpoint).await?;
     let answer = client.channels().await?;
     let certificate = answer.certificate;
     let certificate = certificate.ok_or_else(|| client.incomplete("certificate"))?;

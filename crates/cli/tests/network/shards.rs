@@ -3,6 +3,7 @@
 use std::process::{Command, Output, Stdio};
 
 use quorate_files::config::{Config, PacingConfig};
+use quorate_node::net::free_address;
 use serde_json::Value;
 
 use crate::committee::{finished, hurried, quorate, until};
@@ -106,6 +107,7 @@ async fn money_crosses_whoever_is_killed() {
     assert!(paid.status.success(), "{story}");
     let paid: Value = serde_json::from_slice(&paid.stdout).unwrap();
     assert_eq!(paid["arrived"]["free"], (FUNDS + 1000).to_string());
+    assert_eq!(paid["fee"]["atoms"], "1", "{paid}");
 
     let genesis = one.genesis_file();
     two.require_told_apart(1, (&genesis, 1));
@@ -187,6 +189,10 @@ async fn money_crosses_whoever_is_killed() {
             (&channel["sent"], &0.into())
         );
     }
+    let nobody = format!("2=http://{}", free_address().unwrap());
+    let asked = ["--shard", &listeners[0], "--shard", &nobody];
+    let story = String::from_utf8(finished(&[&status[..], &asked].concat()).stderr).unwrap();
+    assert!(story.contains("there? (--shard SHARD=URL)"), "{story}");
     // What one shard proved is checked under the genesis file of the other, which has the keys of both.
     let (url, proof) = (two.committee.public(0), root.join("two.proof"));
     let (proof, two_genesis) = (proof.display().to_string(), two.genesis_file());
