@@ -307,6 +307,7 @@ async fn what_a_devnet_prints_for_other_terminals_pays_and_verifies() {
         (&paid["status"], &paid["verified"]),
         (&"certified".into(), &true.into())
     );
+    assert_eq!(paid["fee"], serde_json::json!({ "asset": 0, "atoms": "1" }));
     assert_eq!(json(&typed(&certificate))["verified"], true);
     drop(devnet);
     all_gone(pids).await;
@@ -380,10 +381,15 @@ async fn ctrl_c_ends_a_bench_that_computes_without_a_pause() {
     until("the bench's beginning", String::new, catches_it).await;
     let own = Pid::from_raw(process.id().try_into().unwrap());
     kill(own, Signal::SIGINT).unwrap();
-    assert_eq!(
-        process.wait().unwrap().signal(),
-        Some(Signal::SIGINT as i32)
-    );
+    // By itself it would compute for minutes.
+    for _ in 0..200 {
+        if process.try_wait().unwrap().is_none() {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+    process.kill().unwrap();
+    let ended = process.wait().unwrap();
+    assert_eq!(ended.signal(), Some(Signal::SIGINT as i32));
 }
 
 #[tokio::test(flavor = "multi_thread")]

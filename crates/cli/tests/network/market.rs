@@ -2,9 +2,11 @@
 
 use std::process::{Output, Stdio};
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::committee::quorate;
+use crate::committee::{quorate, telling};
 
 fn run(arguments: &[&str]) -> Output {
     let mut command = quorate(arguments);
@@ -28,4 +30,20 @@ fn a_market_goes_through_its_prices_and_is_the_same_as_its_copy() {
     // A market that takes itself to have begun at time 0 is over at once, and has its last price only.
     let price = |which: &str| market["price"][which].as_str().unwrap();
     assert_ne!(price("first"), price("last"), "{market}");
+}
+
+#[test]
+fn a_market_that_is_ended_early_is_checked_and_summed_up() {
+    let devnet = telling(&["--json", "devnet", "--market"], " operations  price");
+    kill(
+        Pid::from_raw(devnet.id().try_into().unwrap()),
+        Signal::SIGINT,
+    )
+    .unwrap();
+    let ran = devnet.wait_with_output().unwrap();
+    let error = String::from_utf8_lossy(&ran.stderr);
+    assert_eq!(ran.status.code(), Some(7), "{error}");
+    assert!(error.contains("without a halt of the oracle"), "{error}");
+    let summary: Value = serde_json::from_slice(&ran.stdout).unwrap();
+    assert!(summary["entries_proved"].as_u64() > Some(0), "{summary}");
 }

@@ -54,6 +54,9 @@ pub struct DevnetArgs {
     /// Let the beacon of several shards issue so many epoch records, without anybody joining or leaving.
     #[arg(long, value_name = "N", conflicts_with_all = ["turns", "init_only"], value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) epochs: Option<u64>,
+    /// Heights of the beacon of several shards from an epoch's record to the next draw, ten a second; 300 unless given, with --lose 60.
+    #[arg(long, value_name = "HEIGHTS", conflicts_with_all = ["market", "hosts"], value_parser = clap::value_parser!(u64).range(60..=1_000_000_000))]
+    pub(crate) epoch_length: Option<u64>,
     /// Lose all validators but one of this shard for good, with their keys, and wait until it goes on with another committee.
     #[arg(long, value_name = "SHARD", conflicts_with_all = ["turns", "init_only", "rules"], value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) lose: Option<u16>,
@@ -114,7 +117,8 @@ impl DevnetArgs {
 
     /// Whether there are several chains, and a beacon.
     pub(crate) const fn is_network(&self) -> bool {
-        self.shards > 1 || self.markets > 0 || self.epochs.is_some() || self.lose.is_some()
+        let has_epochs = self.epochs.is_some() || self.epoch_length.is_some();
+        self.shards > 1 || self.markets > 0 || has_epochs || self.lose.is_some()
     }
 
     /// How often each committee is to turn.

@@ -95,7 +95,8 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
         market: ran.market,
     };
     output::print(json, &report, Report::text)?;
-    Ok(())
+    // Whoever gave it too little time still gets summary and picture.
+    ran.story
 }
 
 /// The market's time begins with its first operation.
@@ -116,6 +117,8 @@ struct Ran {
     entries_proved: usize,
     refused: BTreeMap<String, u64>,
     market: Summary,
+    /// Whether all happened that is to be shown.
+    story: Result<(), Failure>,
 }
 
 async fn attend(
@@ -166,10 +169,7 @@ async fn attend(
     )
     .await?;
     notes.end();
-    let story = require_story(&driver.watch);
-    // Whoever gave it too little time still gets the picture.
-    let ran = finish(args, driver, compared, entries_proved, seconds)?;
-    story.map(|()| ran)
+    finish(args, driver, compared, entries_proved, seconds)
 }
 
 /// Checks the copy's books, and writes what was asked for.
@@ -202,6 +202,7 @@ fn finish(
         entries_proved,
         refused: driver.refused,
         market,
+        story: require_story(&driver.watch),
     })
 }
 
@@ -223,7 +224,7 @@ fn require_story(watch: &Watch) -> Result<(), Failure> {
         return Ok(());
     }
     let error = anyhow!(
-        "the market went on without {}: give it more time (--seconds)",
+        "the market went on without {}: give it more time (--seconds, and no Ctrl-C)",
         missing.join(", ")
     );
     Err(Failure::new(Kind::NothingCommitted, error))

@@ -4,7 +4,6 @@
 mod summary;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
@@ -27,7 +26,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use super::args::DevnetArgs;
 use super::directory::Directory;
 use super::epochs::{Epochs, are_settled};
-use super::hints::{exports, payment};
+use super::hints::{LANES, exports, payment};
 use super::loss::Loss;
 use super::market::visits::Visits;
 use super::swaps::Swaps;
@@ -57,7 +56,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     }
     if args.shards < 2 {
         let error = anyhow!(
-            "markets stand beside at least two shards, and only there are --epochs and --lose of use: --shards 2"
+            "markets stand beside at least two shards, and only there are --epochs, --epoch-length and --lose of use: --shards 2"
         );
         return Err(Failure::new(Kind::Usage, error));
     }
@@ -74,17 +73,18 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         _ => tell!("shard {shard}: {}", key.text()),
     };
     let counts = (args.shards, args.markets);
-    let pace = match lost {
+    let mut pace = match lost {
         Some(_) => Pace::FAST,
         None => Pace::USUAL,
     };
+    pace.epoch_length = args.epoch_length.unwrap_or(pace.epoch_length);
     let created = ShardedNetwork::create(directory.path(), &plan, (counts, pace), told);
     let network = Box::pin(created).await?;
     let shards = Shards::of(&network.beacon.genesis)?;
     let id = shards.network.id();
     tell!("network    {id}");
     if args.init_only {
-        tell!("{}", instructions(&network, directory.path()));
+        tell!("{}", instructions(&network));
         return Ok(());
     }
     let turns = prepare_turns(&args, &network)?;
@@ -107,6 +107,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
             tell!("  {}", payment(network));
         }
     }
+    tell!("{LANES}");
     let attended = attend(&args, network, &shards, &mut committees, turns);
     let ran = Box::pin(attended).await;
     for committee in &mut committees {
@@ -126,7 +127,7 @@ fn whose(network: &Network) -> String {
 }
 
 /// What to run by hand.
-fn instructions(network: &ShardedNetwork, directory: &Path) -> String {
+fn instructions(network: &ShardedNetwork) -> String {
     let genesis = network.shards[0].directory.join("genesis.json");
     let genesis = format!("--genesis {}", shell::quoted(&genesis));
     let shards = network.shards.iter().chain(&network.markets);
@@ -137,13 +138,16 @@ fn instructions(network: &ShardedNetwork, directory: &Path) -> String {
     });
     let every = format!("{genesis}{}", shards.collect::<String>());
     let beacon = &network.beacon.endpoints(1)[0];
+    let folders = network
+        .all()
+        .map(|network| shell::quoted(&network.directory));
+    let folders: Vec<_> = folders.collect();
     format!(
-        "wrote {} shards and a beacon to {}; start each validator with `quorate run --config FOLDER/validator-N/validator.toml`, in every \
-         folder there: they carry what the shards say to each other. The keys of the beacon's operators are in beacon/operators, and \
+        "wrote {count} shards and a beacon:\n  {}\nStart each validator with `quorate run --config FOLDER/validator-N/validator.toml`, in \
+         all these folders: they carry what the shards say to each other. The keys of the beacon's operators are in beacon/operators, and \
          beacon/passphrase opens them. Then\nquorate shard status {every}\nquorate audit {every}\n\
          quorate validator list {genesis} --endpoint {beacon}",
-        count,
-        directory.display()
+        folders.join("\n  ")
     )
 }
 

@@ -23,7 +23,7 @@ use crate::keys::generate;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pace {
     /// Heights of the beacon's chain from an epoch record to the freeze of the register.
-    epoch_length: u64,
+    pub(crate) epoch_length: u64,
     /// Heights from an epoch's seed to its record, at most.
     turn_length: u64,
     /// Records in which a shard may be silent.
