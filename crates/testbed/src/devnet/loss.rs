@@ -3,10 +3,10 @@
 
 use std::path::Path;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use quorate_console::beacon::BeaconState;
 use quorate_console::client::Client;
-use quorate_console::failure::Failure;
+use quorate_console::failure::{Failure, Kind};
 use quorate_types::{Network as Shards, ShardId};
 
 use crate::layout::{Network, ValidatorFiles};
@@ -52,6 +52,18 @@ impl Loss {
 
     pub(super) const fn is_over(&self) -> bool {
         matches!(self.step, Step::Over)
+    }
+
+    /// Fails while the shard is lost: what waits for it would wait in vain.
+    pub(super) fn require_whole(&self) -> Result<(), Failure> {
+        if matches!(self.step, Step::Whole | Step::Over) {
+            return Ok(());
+        }
+        let error = anyhow!(
+            "shard {} is still lost, so nothing can be checked: let the devnet run until it ends by itself",
+            self.shard
+        );
+        Err(Failure::new(Kind::NothingCommitted, error))
     }
 
     /// Takes the next step if it is time. Gives what there is to tell.

@@ -56,7 +56,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     }
     if args.shards < 2 {
         let error = anyhow!(
-            "markets stand beside at least two shards, and only there are --epochs, --epoch-length and --lose of use: --shards 2"
+            "--markets, --epochs, --epoch-length and --lose need at least two shards: --shards 2"
         );
         return Err(Failure::new(Kind::Usage, error));
     }
@@ -143,11 +143,12 @@ fn instructions(network: &ShardedNetwork) -> String {
         .map(|network| shell::quoted(&network.directory));
     let folders: Vec<_> = folders.collect();
     format!(
-        "wrote {count} shards and a beacon:\n  {}\nStart each validator with `quorate run --config FOLDER/validator-N/validator.toml`, in \
-         all these folders: they carry what the shards say to each other. The keys of the beacon's operators are in beacon/operators, and \
+        "wrote {count} shards and a beacon:\n  {}\nStart each validator with `quorate run --config FOLDER/validator-N/validator.toml`, N \
+         from 0 to {}, in all these folders: they carry what the shards say to each other. The keys of the beacon's operators are in beacon/operators, and \
          beacon/passphrase opens them. Then\nquorate shard status {every}\nquorate audit {every}\n\
          quorate validator list {genesis} --endpoint {beacon}",
-        folders.join("\n  ")
+        folders.join("\n  "),
+        network.beacon.validators.len() - 1
     )
 }
 
@@ -203,7 +204,7 @@ async fn attend(
     let mut progress: Vec<Progress> = progress.collect();
     let endpoint = beacon.validators[0].public_url();
     let mut epochs = Epochs::new(shards.network.clone(), endpoint.clone(), operators);
-    let lost = args.lose.and_then(|lost| {
+    let mut lost = args.lose.and_then(|lost| {
         let position = usize::from(lost) - 1;
         let network = networks.get(position)?;
         let loss = Loss::new(network, shards.network.clone(), endpoint.clone());
@@ -227,7 +228,7 @@ async fn attend(
             start,
             committees,
             &mut progress,
-            (&mut epochs, lost),
+            (&mut epochs, lost.as_mut()),
             &mut turns,
             &endpoints,
         );
@@ -237,6 +238,7 @@ async fn attend(
             _ = ctrl_c.recv() => {}
         }
     }
+    lost.map_or(Ok(()), |(_, loss)| loss.require_whole())?;
     let seconds = start.elapsed().as_secs_f64();
     let mut tallies = Vec::new();
     for (within, between) in loads {
@@ -337,7 +339,7 @@ async fn watch(
     start: Instant,
     committees: &mut [Committee],
     progress: &mut [Progress],
-    (epochs, mut lost): (&mut Epochs, Option<(usize, Loss)>),
+    (epochs, mut lost): (&mut Epochs, Option<&mut (usize, Loss)>),
     turns: &mut [Turns],
     endpoints: &BTreeMap<ShardId, Vec<String>>,
 ) -> Result<(), Failure> {
