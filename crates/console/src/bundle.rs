@@ -122,7 +122,8 @@ pub async fn vouched(
 ) -> Result<KeySource, Failure> {
     let genesis = genesis.context("with --beacon, give the network: --genesis FILE");
     let network = Shards::read(genesis.or_fail(Kind::Usage)?)?.network;
-    let state = BeaconState::ask(&Client::connect(beacon).await?, &network).await?;
+    let state =
+        BeaconState::ask(&Client::connect_by(beacon, "--beacon URL").await?, &network).await?;
     let (shard, epoch) = bundle.key.place();
     let proof = EpochProof::new(state.record.record(), &state.certificate, shard)
         .with_context(|| format!("the beacon has no record of shard {shard}"))

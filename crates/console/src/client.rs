@@ -51,7 +51,7 @@ impl Client {
     }
 
     /// The same, where other flags name the listener: a failure points to those.
-    pub(crate) async fn connect_by(endpoint: &str, flags: &str) -> Result<Self, Failure> {
+    pub async fn connect_by(endpoint: &str, flags: &str) -> Result<Self, Failure> {
         let secured = endpoint.starts_with("https:");
         let failed = |error: tonic::transport::Error| {
             let more = if secured {

@@ -117,7 +117,7 @@ pub async fn hand_over(
     match (network.filter(|_| genesis.is_drawn()), beacon) {
         (Some(network), Some(beacon)) => {
             // It must have drawn these members: if not, the shard stays as it is.
-            let client = Client::connect(beacon).await?;
+            let client = Client::connect_by(beacon, "--beacon URL").await?;
             let there = rules(&client, &Trust::establish(None, &client).await?).await?;
             if next.rules > there.number {
                 let error = anyhow!(

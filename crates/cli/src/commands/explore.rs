@@ -105,7 +105,7 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
     let mut routes = page(&network).or_fail(Kind::Other)?;
     routes = routes.merge(proof_routes(Arc::new(Validator(client))));
     if let Some(beacon) = &args.beacon {
-        let beacon = Client::connect(beacon).await?;
+        let beacon = Client::connect_by(beacon, "--beacon URL").await?;
         routes = routes.nest(BEACON, proof_routes(Arc::new(Validator(beacon))));
     }
 

@@ -88,7 +88,7 @@ impl Destination {
         else {
             return Ok(None);
         };
-        let client = Client::connect(endpoint).await?;
+        let client = Client::connect_by(endpoint, "--follow URL").await?;
         let found = client.info().await?.shard;
         if found != Some(shard.0) {
             let found = found.map_or_else(|| "no shard".into(), |found| format!("shard {found}"));
