@@ -261,8 +261,11 @@ fn a_market_starts_from_its_settings() {
 fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
     let desk = Desk::new();
     let laid_out = ["devnet", "--shards", "2", "--init-only", "--data-dir"];
-    let ran = desk.run(&[&laid_out[..], &["net", "--accounts", "3"]].concat());
+    let own = ["net", "--accounts", "3", "--epoch-length", "77"];
+    let ran = desk.run(&[&laid_out[..], &own].concat());
     assert_eq!(ran.code, Some(0), "{}", ran.err);
+    let shown = desk.run(&["genesis", "show", "--json", "net/beacon/genesis.json"]);
+    assert_eq!(shown.json()["beacon"]["epoch_length"], 77);
     let definition = std::fs::read_to_string(desk.path("net/beacon/ceremony.json")).unwrap();
     let definition: Value = serde_json::from_str(&definition).unwrap();
     let ada = desk.identity("ada");

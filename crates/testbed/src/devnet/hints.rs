@@ -8,7 +8,7 @@ use crate::layout::Network;
 const FREE_LANE: u16 = 99;
 
 /// Stands below payments, on a line of its own: not all shells take comments.
-pub(super) const LANES: &str = "--lane keeps your payments apart from the devnet's own: an account numbers those of each lane by themselves";
+pub(super) const LANES: &str = "--lane keeps your payments apart from the devnet's own: each lane has its own sequence numbers";
 
 /// Has commands talk to a chain: to its first validator, which a devnet neither replaces nor loses.
 pub(super) fn exports(network: &Network) -> String {

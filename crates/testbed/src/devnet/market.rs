@@ -117,7 +117,7 @@ struct Ran {
     entries_proved: usize,
     refused: BTreeMap<String, u64>,
     market: Summary,
-    /// Whether all happened that is to be shown.
+    /// The failure, if the market had no time for its crash and all that follows.
     story: Result<(), Failure>,
 }
 
