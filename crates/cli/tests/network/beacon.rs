@@ -38,16 +38,10 @@ impl Beacon {
 
     /// Gets to a height that is far off as fast as it can, and goes on from there at the pace of a chain with nothing to do.
     async fn hurry_to(&mut self, height: u64) {
-        self.start_again(hurried);
+        start_again(&mut self.committee, hurried);
         self.committee.reach(&[0], height).await;
-        self.start_again(usual);
+        start_again(&mut self.committee, usual);
         self.committee.reach(&ALL, height).await;
-    }
-
-    fn start_again(&mut self, change: fn(&mut PacingConfig)) {
-        ALL.iter().for_each(|index| self.committee.kill(*index));
-        pace(&self.committee.path(""), change);
-        ALL.iter().for_each(|index| self.committee.run(*index));
     }
 
     /// Waits until it knows the committee that is to sit next in the first shard.
@@ -82,6 +76,13 @@ impl Beacon {
         let opened = ["--passphrase-file", &passphrase];
         self.validator(&[arguments, &keys, &opened].concat())
     }
+}
+
+/// Kills all validators, and starts them at another pace.
+fn start_again(committee: &mut Committee, change: fn(&mut PacingConfig)) {
+    ALL.iter().for_each(|index| committee.kill(*index));
+    pace(&committee.path(""), change);
+    ALL.iter().for_each(|index| committee.run(*index));
 }
 
 /// Gives a validator that does not run yet a listener for browsers.
@@ -128,8 +129,8 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let root = directory.path();
     lay_out(root);
     let http = listen_http(&root.join("beacon/validator-3/validator.toml"));
-    // No heights pass there by themselves: its members must not wait for any.
-    pace(&root.join("shard-1"), |it| *it = PacingConfig::resting());
+    // Hardly any heights pass there by themselves, until its members have named the next ones twice.
+    pace(&root.join("shard-1"), |it| it.idle_interval_ms = 2_000);
     let (mut beacon, mut one) = (Beacon::start(root), Shard::start(root, 1));
     beacon.committee.reach(&ALL, 1).await;
     one.committee.reach(&ALL, 1).await;
@@ -236,6 +237,10 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
 
     // Nobody has told the shard anything. It goes over without the newcomer, which has no process.
     beacon.hurry_to(drawn + TURN_HEIGHTS / 2).await;
+    let log = || one.committee.log(1);
+    let has_begun = async || log().contains("the key is being reshared");
+    until("the word without the newcomer", log, has_begun).await;
+    start_again(&mut one.committee, usual);
     beacon.until_told_of_a_successor().await;
     beacon.hurry_to(drawn + TURN_HEIGHTS).await;
     let turned = async || epoch(&one.committee, 1).await >= Some(1);
