@@ -12,7 +12,7 @@ pub(crate) static CONTRACTS: LazyLock<Json> = LazyLock::new(|| {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let above = here.parent().unwrap();
     let own = contracts(here);
-    // It takes ten seconds, so what comes out is kept by the hash of what went in.
+    // It takes long, so what comes out is kept by the hash of what went in.
     let mut read = [contracts(above), own.clone()].concat();
     read.extend(["compile.mjs", "package-lock.json"].map(|name| above.join(name)));
     let read: Vec<_> = read
