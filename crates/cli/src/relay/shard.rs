@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::Failure;
+use quorate_console::shards::connect;
 use quorate_node::api::SubmitError;
 use quorate_node::carrier::{Home, Outcome, Standing, Trouble};
 use quorate_rpc::crossing::v1::GetChannelsRequest;
@@ -55,7 +56,7 @@ impl Shard {
         }
         let endpoint = &self.endpoints[self.next % self.endpoints.len()];
         self.next += 1;
-        let connected = timeout(CONNECT, Client::connect(endpoint)).await;
+        let connected = timeout(CONNECT, connect(endpoint)).await;
         let late = |_| Trouble::Late {
             endpoint: endpoint.clone(),
         };
