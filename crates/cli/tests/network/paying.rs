@@ -47,11 +47,12 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
         let keys = ["--from-key", key, "--passphrase-file", &passphrase];
         let at = ["--endpoint", &endpoint, "--genesis", &genesis];
         let output = finished(&[&["--json", "tx"], what, &keys, &at].concat());
-        let told = String::from_utf8_lossy(&output.stderr).into_owned();
-        (
-            output.status.code(),
-            told + str::from_utf8(&output.stdout).unwrap(),
-        )
+        let code = output.status.code();
+        let told = match code {
+            Some(0) => output.stdout,
+            _ => output.stderr,
+        };
+        (code, String::from_utf8(told).unwrap())
     };
 
     let (code, told) = tx(&["create-account"], &newcomer);
@@ -64,7 +65,7 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let pay = ["transfer", "--to-new", owner, "--amount", "7"];
     let (code, told) = tx(&pay, &payer);
     assert_eq!(code, Some(0), "{told}");
-    let paid: Value = serde_json::from_str(&told[told.find('{').unwrap()..]).unwrap();
+    let paid: Value = serde_json::from_str(&told).unwrap();
     assert_eq!(paid["fee"]["atoms"], "21", "{told}");
     let show = ["--json", "account", "show", account, "--endpoint"];
     let shown = finished(&[&show[..], &[&endpoint, "--genesis", &genesis]].concat());
