@@ -58,6 +58,7 @@ pub(crate) struct Shown {
     /// Known to whoever made the payment: a receipt does not say what went to another shard.
     #[serde(skip_serializing_if = "Option::is_none")]
     fee: Option<ShownFee>,
+    /// What the fee is worked out from.
     #[serde(skip)]
     outcome: Option<Outcome>,
     #[serde(skip_serializing_if = "Option::is_none")]

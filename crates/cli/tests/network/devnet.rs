@@ -381,7 +381,7 @@ async fn ctrl_c_ends_a_bench_that_computes_without_a_pause() {
     until("the bench's beginning", String::new, catches_it).await;
     let own = Pid::from_raw(process.id().try_into().unwrap());
     kill(own, Signal::SIGINT).unwrap();
-    // By itself it would compute for minutes.
+    // One that goes on computing ends by another signal.
     for _ in 0..200 {
         if process.try_wait().unwrap().is_none() {
             tokio::time::sleep(Duration::from_millis(100)).await;

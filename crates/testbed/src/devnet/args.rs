@@ -54,8 +54,8 @@ pub struct DevnetArgs {
     /// Let the beacon of several shards issue so many epoch records, without anybody joining or leaving.
     #[arg(long, value_name = "N", conflicts_with_all = ["turns", "init_only"], value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) epochs: Option<u64>,
-    /// With several shards: how many heights after an epoch's record the beacon draws the next committees. At least 60; 300 unless given,
-    /// with --lose 60. A height takes about a tenth of a second.
+    /// With several shards: how many heights after an epoch's record the beacon draws the next committees. At least 60. Without it 300,
+    /// or 60 where a shard is to be lost. A height takes about a tenth of a second.
     #[arg(long, value_name = "HEIGHTS", conflicts_with_all = ["market", "hosts"], value_parser = clap::value_parser!(u64).range(60..=1_000_000_000))]
     pub(crate) epoch_length: Option<u64>,
     /// Lose all validators but one of this shard for good, with their keys, and wait until it goes on with another committee.
