@@ -7,7 +7,6 @@
 pub mod epochs;
 mod going_on;
 mod judge;
-mod losses;
 mod owed;
 pub mod record;
 #[cfg(feature = "test-utils")]
@@ -29,8 +28,7 @@ use quorate_types::{
 
 use self::going_on::{Looked, look, require_signed};
 pub(crate) use self::judge::Judge;
-pub use self::judge::{Case, Pieces, ceremony};
-pub use self::losses::Losses;
+pub use self::judge::{Case, Pieces, ceremony, losses};
 pub use self::owed::{Owed, case, is_changing, look_ahead, owed, owed_to_lost, progress};
 use self::record::{
     AWAY_AFTER, Ceremony, ENROLLED_FOR, ENROLLED_MAX, Enrolled, Enrolments, Makers, Named, Seat,
@@ -491,7 +489,7 @@ impl<'a> Duties<'a> {
         self.drop_ceremony();
         self.changed.insert(piece::SUCCESSOR, None);
         self.changed.insert(piece::term(next.epoch()), None);
-        let mut losses = Losses::of(self);
+        let mut losses = losses(self);
         losses.add(next);
         self.write(piece::LOSSES, &losses);
     }

@@ -1,8 +1,8 @@
 //! What follows from a verified header.
 
 use quorate_types::{
-    Account, AccountId, AssetId, AssetInfo, Encode, EntryKey, Header, HeaderHash, MerkleProof,
-    Receipt, RulesNumber, StateKey, StateProof,
+    Account, AccountId, AssetId, AssetInfo, Encode, EntryKey, Header, HeaderHash, Losses,
+    MerkleProof, Receipt, RulesNumber, StateKey, StateProof,
 };
 
 use crate::error::{Input, LightError};
@@ -184,6 +184,18 @@ impl VerifiedHeader {
         match rules {
             RulesNumber::FIRST => self.verify_absent(&StateKey::Rules, proof),
             later => self.verify_present(&StateKey::Rules, &later.to_bytes(), proof),
+        }
+    }
+
+    /// Checks that these are all [`Losses`] that the shard knows of after this height. With them [`Losses::void_above`] tells whether a
+    /// header of this epoch or an earlier one counts.
+    ///
+    /// # Errors
+    /// [`LightError::Malformed`], [`LightError::State`].
+    pub fn verify_losses(&self, losses: &Losses, proof: &[u8]) -> Result<(), LightError> {
+        match losses.all() {
+            [] => self.verify_absent(&StateKey::LOSSES, proof),
+            _ => self.verify_present(&StateKey::LOSSES, &losses.to_bytes(), proof),
         }
     }
 

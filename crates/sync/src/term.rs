@@ -2,11 +2,11 @@
 
 use quorate_crypto::GroupKey;
 use quorate_ledger::Snapshot;
-use quorate_ledger::duties::Losses;
 use quorate_ledger::duties::epochs::vouched;
+use quorate_ledger::duties::losses;
 use quorate_types::{
-    Certificate, CodecError, Committee, Decode, Encode, EpochProof, Height, Reader, TermStart,
-    decode_option, encode_option,
+    Certificate, CodecError, Committee, Decode, Encode, EpochProof, Height, Losses, Reader,
+    TermStart, decode_option, encode_option,
 };
 
 use crate::root::Root;
@@ -141,7 +141,7 @@ impl Term {
     /// All losses of the shard, by a state of this term or the one that it begins with.
     #[must_use]
     pub fn losses(&self, state: &Snapshot) -> Losses {
-        let mut losses = Losses::of(state);
+        let mut losses = losses(state);
         if self.is_refounded() {
             losses.add(&self.committee);
         }

@@ -247,6 +247,8 @@ impl StateKey {
     /// Where the next [`Committee`](crate::Committee) stands, as if its term were the first, from when it has its shares until a record of
     /// the beacon's names it.
     pub const SUCCESSOR: Self = Self::Duty(5);
+    /// Where a shard's [`Losses`](crate::Losses) stand, if it has any.
+    pub const LOSSES: Self = Self::Duty(9);
 
     /// The leaf's place in the tree: BLAKE3 over kind and id.
     #[must_use]

@@ -34,6 +34,7 @@ mod genesis;
 mod hash;
 mod head;
 mod ids;
+mod losses;
 mod market;
 mod merkle;
 mod mmr;
@@ -72,6 +73,7 @@ pub use ids::{
     IdentitySignature, InstrumentId, KeyProof, RandomRound, Round, RulesNumber, ShardId, Signature,
     ThresholdKey, Timestamp, TransactionId, TranscriptHash, ValidatorIndex,
 };
+pub use losses::{Loss, Losses};
 pub use market::{
     BalanceDelta, Bucket, BudgetKey, Collateral, EntryKey, EthereumFork, EthereumForks,
     EthereumGenesis, EthereumLayout, EthereumPreset, EthereumStart, GenesisCollateral, GenesisFeed,

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use quorate_crypto::pvss::{Dealing, Sequential};
 use quorate_dkg::{DealingName, Previous, Recipient, Sum, Terms};
 use quorate_types::{
-    Blake3, CeremonyId, Committee, DealingHash, Decode, DomainTag, SortedMap, TranscriptHash,
-    ValidatorIndex,
+    Blake3, CeremonyId, Committee, DealingHash, Decode, DomainTag, Losses, SortedMap,
+    TranscriptHash, ValidatorIndex,
 };
 
 use super::record::{Ceremony, Makers, piece};
@@ -134,6 +134,14 @@ pub fn ceremony(pieces: &dyn Pieces) -> Option<(Ceremony, Committee)> {
     let ceremony = Ceremony::from_bytes(&pieces.piece(piece::CEREMONY)?).ok()?;
     let dealers = Committee::from_bytes(&pieces.piece(piece::DEALERS)?).ok()?;
     Some((ceremony, dealers))
+}
+
+/// The shard's losses.
+#[must_use]
+pub fn losses(pieces: &dyn Pieces) -> Losses {
+    let bytes = pieces.piece(piece::LOSSES);
+    let losses = bytes.and_then(|bytes| Losses::from_bytes(&bytes).ok());
+    losses.unwrap_or_default()
 }
 
 /// How many ceremonies are remembered: on the beacon's chain its own and those of lost shards run at once.

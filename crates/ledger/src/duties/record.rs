@@ -32,7 +32,7 @@ pub mod piece {
     pub const DRAWN: u32 = 7;
     /// Each sitting member's [work](super::Work), where fees are paid.
     pub const WORK: u32 = 8;
-    /// Where this shard went on each time that it was lost.
+    /// Where this shard went on each time that it was lost: [`StateKey::LOSSES`](quorate_types::StateKey::LOSSES).
     pub const LOSSES: u32 = 9;
 
     /// A sitting member's [word](super::Named) about who sits next.

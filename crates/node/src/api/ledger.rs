@@ -9,16 +9,18 @@ use quorate_rpc::ledger::v1::ledger_service_server::{LedgerService, LedgerServic
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::ledger::v1::{
     ConvictedMember, GetAccountRequest, GetAccountResponse, GetCertificateRequest,
-    GetCertificateResponse, GetHeaderRequest, GetHeaderResponse, GetPastHeaderRequest,
-    GetPastHeaderResponse, GetProofRequest, GetProofResponse, GetRandomnessRequest,
-    GetRandomnessResponse, GetRulesRequest, GetRulesResponse, GetServiceInfoRequest,
-    GetServiceInfoResponse, GetTermRequest, GetTermResponse, ListCertificatesRequest,
-    ListCertificatesResponse, SubscribeFinalityRequest,
+    GetCertificateResponse, GetHeaderRequest, GetHeaderResponse, GetLossesRequest,
+    GetLossesResponse, GetPastHeaderRequest, GetPastHeaderResponse, GetProofRequest,
+    GetProofResponse, GetRandomnessRequest, GetRandomnessResponse, GetRulesRequest,
+    GetRulesResponse, GetServiceInfoRequest, GetServiceInfoResponse, GetTermRequest,
+    GetTermResponse, ListCertificatesRequest, ListCertificatesResponse, Loss,
+    SubscribeFinalityRequest,
 };
 use quorate_rpc::{Fault, fixed_bytes};
 use quorate_types::limits::TRANSACTION_BYTES_MAX;
 use quorate_types::{
-    Account, AccountId, Decode, Encode, Execution, Header, Height, RandomRound, RulesNumber,
+    Account, AccountId, Decode, Encode, Execution, Header, Height, Losses, RandomRound,
+    RulesNumber, StateKey,
 };
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
@@ -176,7 +178,8 @@ impl<V: LedgerView> LedgerService for LedgerApi<V> {
         &self,
         _request: Request<GetRulesRequest>,
     ) -> Result<Response<GetRulesResponse>, Status> {
-        let view = self.view.rules().await.map_err(Fault::from)?;
+        let view = self.view.newest(StateKey::Rules).await;
+        let view = view.map_err(Fault::from)?;
         let rules = view.value.map_or(Ok(RulesNumber::FIRST), |value| {
             RulesNumber::from_bytes(&value)
         });
@@ -188,6 +191,26 @@ impl<V: LedgerView> LedgerService for LedgerApi<V> {
             members: members
                 .map(|known| known.map_or(0, |rules| rules.0.into()))
                 .collect(),
+        }))
+    }
+
+    async fn get_losses(
+        &self,
+        _request: Request<GetLossesRequest>,
+    ) -> Result<Response<GetLossesResponse>, Status> {
+        let view = self.view.newest(StateKey::LOSSES).await;
+        let view = view.map_err(Fault::from)?;
+        let losses = view.value.map(|value| Losses::from_bytes(&value));
+        let losses = losses.transpose().map_err(|error| internal(&error))?;
+        let losses = losses.unwrap_or_default();
+        let losses = losses.all().iter().map(|loss| Loss {
+            epoch: loss.epoch.0,
+            last_height: loss.last.0,
+        });
+        Ok(Response::new(GetLossesResponse {
+            losses: losses.collect(),
+            proof: Some((&view.proof).into()),
+            certificate: view.certificate.as_ref().map(|it| self.view.certified(it)),
         }))
     }
 

@@ -11,13 +11,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use quorate_ledger::Snapshot;
-use quorate_ledger::duties::Losses;
 use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_rpc::Fault;
 use quorate_sync::Term;
 use quorate_types::{
-    AccountId, Certificate, ChainId, Epoch, EpochProof, Execution, Header, Height, MerkleProof,
-    Receipt, Round, RulesNumber, ShardId, Sitting, StateProof, ThresholdKey, TransactionId,
+    AccountId, Certificate, ChainId, Epoch, EpochProof, Execution, Header, Height, Losses,
+    MerkleProof, Receipt, Round, RulesNumber, ShardId, Sitting, StateKey, StateProof, ThresholdKey,
+    TransactionId,
 };
 use tokio::sync::watch;
 
@@ -241,8 +241,11 @@ pub trait LedgerView: Send + Sync + 'static {
         quorate_rpc::types::v1::Certificate::from(certificate).vouched_by(vouched.as_ref())
     }
 
-    /// What the state holds of the rules' number at the highest certified height.
-    fn rules(&self) -> impl Future<Output = Result<AccountView, ViewError>> + Send {
+    /// What the state holds under a key at the highest certified height.
+    fn newest(
+        &self,
+        _key: StateKey,
+    ) -> impl Future<Output = Result<AccountView, ViewError>> + Send {
         async { Err(ViewError::NotReady) }
     }
 

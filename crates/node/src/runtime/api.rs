@@ -125,14 +125,14 @@ impl LedgerView for Service {
         self.shared.term.clone()
     }
 
-    async fn rules(&self) -> Result<AccountView, ViewError> {
-        self.read(Lane::Reads, |shared| {
+    async fn newest(&self, key: StateKey) -> Result<AccountView, ViewError> {
+        self.read(Lane::Reads, move |shared| {
             // Missing for a moment after a start, until the next height is certified.
             shared
                 .archive
                 .snapshot(shared.archive.certified())
                 .ok_or(ViewError::NotReady)?;
-            state_value(shared, &StateKey::Rules, None)
+            state_value(shared, &key, None)
         })
         .await
     }

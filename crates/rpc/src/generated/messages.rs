@@ -42,6 +42,8 @@ messages! {
     crate::generated::quorate::ledger::v1::GetCertificateResponse,
     crate::generated::quorate::ledger::v1::GetHeaderRequest,
     crate::generated::quorate::ledger::v1::GetHeaderResponse,
+    crate::generated::quorate::ledger::v1::GetLossesRequest,
+    crate::generated::quorate::ledger::v1::GetLossesResponse,
     crate::generated::quorate::ledger::v1::GetPastHeaderRequest,
     crate::generated::quorate::ledger::v1::GetPastHeaderResponse,
     crate::generated::quorate::ledger::v1::GetProofRequest,

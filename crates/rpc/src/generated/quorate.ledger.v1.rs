@@ -268,6 +268,32 @@ pub struct GetRulesResponse {
     #[prost(uint32, repeated, tag = "4")]
     pub members: ::prost::alloc::vec::Vec<u32>,
 }
+/// Request of GetLosses.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetLossesRequest {}
+/// Response of GetLosses.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetLossesResponse {
+    /// The oldest first; the newest 512.
+    #[prost(message, repeated, tag = "1")]
+    pub losses: ::prost::alloc::vec::Vec<Loss>,
+    /// Proof that this list stands in the state after the certificate's height; for an empty one, that none does.
+    #[prost(message, optional, tag = "2")]
+    pub proof: ::core::option::Option<super::super::types::v1::StateProof>,
+    /// The certificate. It says nothing of losses after its own epoch.
+    #[prost(message, optional, tag = "3")]
+    pub certificate: ::core::option::Option<super::super::types::v1::Certificate>,
+}
+/// One time that a shard was lost. A header of an earlier epoch above `last_height` is void: what it says never happened.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Loss {
+    /// The epoch of the committee that went on.
+    #[prost(uint64, tag = "1")]
+    pub epoch: u64,
+    /// The height above which it did.
+    #[prost(uint64, tag = "2")]
+    pub last_height: u64,
+}
 /// Calls `LedgerService`.
 pub mod ledger_service_client {
     use crate::client;
@@ -340,6 +366,19 @@ pub mod ledger_service_client {
             client::unary(
                 &mut self.0,
                 "/quorate.ledger.v1.LedgerService/GetRules",
+                request.into_request(),
+            )
+        }
+        /// Where the shard went on each time that it was lost, proved: by this, certificates that count no more are told from those that do.
+        pub fn get_losses(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetLossesRequest>,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetLossesResponse>, tonic::Status>,
+        > {
+            client::unary(
+                &mut self.0,
+                "/quorate.ledger.v1.LedgerService/GetLosses",
                 request.into_request(),
             )
         }
@@ -475,6 +514,11 @@ pub mod ledger_service_server {
             &self,
             request: tonic::Request<super::GetRulesRequest>,
         ) -> Result<tonic::Response<super::GetRulesResponse>, tonic::Status>;
+        /// Where the shard went on each time that it was lost, proved: by this, certificates that count no more are told from those that do.
+        async fn get_losses(
+            &self,
+            request: tonic::Request<super::GetLossesRequest>,
+        ) -> Result<tonic::Response<super::GetLossesResponse>, tonic::Status>;
         /// A header that was executed here, certified or not yet.
         async fn get_header(
             &self,
@@ -582,6 +626,14 @@ pub mod ledger_service_server {
                     server::Method::new(|request| Box::pin(async move {
                         service
                             .get_rules(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.ledger.v1.LedgerService/GetLosses" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_losses(server::read(request)?)
                             .await
                             .map(server::unary)
                     }))

@@ -1,13 +1,12 @@
 //! What one side makes, the other reads: the largest of everything that who joins is given, and begins with.
 
-use quorate_ledger::duties::Losses;
 use quorate_ledger::duties::record::{
     Ceremony, Dealt, Enrolled, Enrolments, Holder, Judged, Keys, Made, Makers, Named, Progress,
     Seat, Sitter, Work,
 };
 use quorate_types::limits::{ADDRESS_BYTES_MAX, COMMITTEE_MAX, STATE_VALUE_BYTES_MAX};
 use quorate_types::{
-    CeremonyId, Committee, EncryptionKey, Epoch, Height, IdentityKey, RulesNumber, ThresholdKey,
+    CeremonyId, EncryptionKey, Epoch, Height, IdentityKey, RulesNumber, ThresholdKey,
     TranscriptHash, ValidatorIndex,
 };
 
@@ -87,17 +86,6 @@ fn progress() -> Progress {
     }
 }
 
-/// Those of a shard that was lost more often than a state keeps.
-fn losses() -> Losses {
-    let (mut losses, model) = (Losses::default(), term().committee);
-    let (chain, shard, key) = (model.chain(), model.shard(), *model.group_key());
-    for epoch in (1..1_000).map(Epoch) {
-        let members = model.members()[..4].to_vec();
-        losses.add(&Committee::new(chain, shard, epoch, None, key, members).unwrap());
-    }
-    losses
-}
-
 #[test]
 fn the_largest_of_everything_is_read() {
     let mut walk = Walk::default();
@@ -112,7 +100,6 @@ fn the_largest_of_everything_is_read() {
     let progress = progress();
     walk.read(&progress);
     let pieces = [
-        walk.read(&losses()),
         walk.read(&progress.enrolled),
         walk.read(progress.ceremony.as_ref().unwrap()),
         walk.read(progress.sitting[0].named.as_ref().unwrap()),
@@ -125,7 +112,7 @@ fn the_largest_of_everything_is_read() {
     let folder = env!("CARGO_MANIFEST_DIR");
     // Read inside others.
     let parts = [
-        "Dealt", "Enrolled", "Holder", "Judged", "Loss", "Made", "Seat", "Sitter",
+        "Dealt", "Enrolled", "Holder", "Judged", "Made", "Seat", "Sitter",
     ];
     let others = [
         concat!(env!("CARGO_MANIFEST_DIR"), "/../consensus"),

@@ -172,6 +172,11 @@ fn the_largest_value_of_every_type_is_read() {
         lots: u64::MAX,
         code: RejectCode::OrderCancelled,
     });
+    let losses = (1..1_000).map(|epoch| Loss {
+        epoch: Epoch(epoch),
+        last: Height(u64::MAX),
+    });
+    walk.read(&losses.collect::<Losses>());
     let parts = [
         "BeaconGenesis",
         "BeaconRules",
@@ -185,6 +190,7 @@ fn the_largest_value_of_every_type_is_read() {
         "FirstValidator",
         "GenesisCollateral",
         "LastUsed",
+        "Loss",
         "NetworkShard",
         "OrdersKey",
         "Placement",

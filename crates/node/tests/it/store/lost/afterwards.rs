@@ -3,9 +3,11 @@
 use bytes::Bytes;
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::ledger::v1::subscribe_finality_response::Event;
-use quorate_rpc::ledger::v1::{SubscribeFinalityRequest, SubscribeFinalityResponse};
+use quorate_rpc::ledger::v1::{
+    GetLossesRequest, SubscribeFinalityRequest, SubscribeFinalityResponse,
+};
 use quorate_rpc::{ErrorReason, metadata_of, reason_of, rejection_of};
-use quorate_types::{Duty, RejectCode};
+use quorate_types::{Duty, Height, Losses, RejectCode};
 use tonic::Status;
 
 use super::*;
@@ -30,6 +32,31 @@ async fn require_cut(seat: &Seat, last: u64, [good, void]: [Bytes; 2]) {
         .unwrap_err();
     assert_eq!(reason_of(&refused), Some(ErrorReason::CursorVoid));
     assert_eq!(metadata_of(&refused, "last_height"), Some(last.to_string()));
+}
+
+/// The losses that a validator proves under a committee's key, as epochs and heights. No part of them is proved as well.
+async fn proved_losses(seat: &Seat, committee: &quorate_types::Committee) -> Vec<(Epoch, Height)> {
+    let answer = seat.ledger.clone().get_losses(GetLossesRequest {}).await;
+    let answer = answer.unwrap().into_inner();
+    let (chain, key) = (committee.chain(), committee.group_key());
+    let key = quorate_light::TrustedKey::new(chain, SHARD, committee.epoch(), key).unwrap();
+    let header = key.verify_certificate(&answer.certificate.unwrap().canonical);
+    let (header, proof) = (header.unwrap(), answer.proof.unwrap().canonical);
+    let all = answer.losses.iter();
+    let all: Vec<_> = all
+        .map(|it| (Epoch(it.epoch), Height(it.last_height)))
+        .collect();
+    for count in 0..=all.len() {
+        let some = all[..count].iter();
+        let some: Losses = some
+            .map(|&(epoch, last)| quorate_types::Loss { epoch, last })
+            .collect();
+        assert_eq!(
+            header.verify_losses(&some, &proof).is_ok(),
+            count == all.len()
+        );
+    }
+    all
 }
 
 /// The second term is lost too, and has ordered no record. The third begins at the first one's checkpoint, which is void all the same.
@@ -94,6 +121,8 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
         seats[1].certified().await > last + CHECKPOINT_HEIGHTS + 10
     })
     .await;
+    let losses = [&second, &third].map(|it| (it.committee.epoch(), it.committee.start().height));
+    assert_eq!(proved_losses(&seats[1], &third.committee).await, losses);
     seats.push(loss.start(&third, place, 2).await.unwrap());
     until("the certificate is fetched", || seats[3].serves(last + 1)).await;
 
