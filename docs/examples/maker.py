@@ -57,7 +57,8 @@ class Venue:
 
 
 class Maker:
-    mark, quoted, position, report = Decimal(0), 0.0, 0, 0
+    mark, quoted, report = Decimal(0), 0.0, 0
+    settled: dict[int, int] = {}  # lots by trade
 
     def run(self, venue: Venue) -> None:
         account = venue.signer.account
@@ -88,11 +89,13 @@ class Maker:
         self.mark, self.quoted = mark, time.monotonic()
 
     def hear(self, fill: dict) -> None:
-        """Each trade is reported twice: the venue has matched it, and the chain has settled it."""
+        """The venue has matched a trade, or the chain has settled it; or that is void, because the market was lost."""
         self.report = max(self.report, fill["report"])
         if fill["state"] == "certified":
-            self.position += fill["lots"] if fill["side"] == "buy" else -fill["lots"]
-        print(f"{fill['state']:9} {fill['side']:4} {fill['lots']} at {fill['price']}, position {self.position}", flush=True)
+            self.settled[fill["trade"]] = fill["lots"] if fill["side"] == "buy" else -fill["lots"]
+        elif fill["state"] == "void":
+            self.settled.pop(fill["trade"], None)
+        print(f"{fill['state']:9} {fill['side']:4} {fill['lots']} at {fill['price']}, position {sum(self.settled.values())}", flush=True)
 
 
 if __name__ == "__main__":

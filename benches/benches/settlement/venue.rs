@@ -8,9 +8,9 @@ use quorate_margin::Terms;
 use quorate_settlement::simulation::{ETH_FEED, QUOTE, Setting, Stamps, listing_of, round_of};
 use quorate_settlement::{Body, Context, Expiry, Market, Order, SignedOrder};
 use quorate_store::disk::MemoryDisk;
-use quorate_types::{AccountId, DomainTag, EntryKey, Epoch, Height, InstrumentId, Round};
+use quorate_types::{AccountId, DomainTag, EntryKey, Epoch, Height, InstrumentId, Losses, Round};
 use quorate_venue::message::{Answer, Call, Request, tell};
-use quorate_venue::{Journal, Manner, State, Venue, View};
+use quorate_venue::{At, Journal, Manner, State, Venue, View};
 
 use super::{Row, time};
 
@@ -84,7 +84,11 @@ impl Floor {
         let entries =
             entries.filter(|(key, _)| !matches!(key, EntryKey::Source(_) | EntryKey::Ethereum));
         View {
-            height: Height(1),
+            at: At {
+                epoch: Epoch(0),
+                height: Height(1),
+            },
+            losses: Losses::default(),
             entries: entries.collect(),
         }
     }

@@ -86,6 +86,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         .or_fail(Kind::File)?;
     let (open_orders, trades_under_way) = (state.open_orders(), state.trades_under_way());
     let watched = Watched::new(state.accounts());
+    let epoch = state.epoch();
     let venue = Venue::new(facts, account, key, state);
 
     let listener = TcpListener::bind(config.listen).await;
@@ -136,8 +137,9 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         venue: account,
         watched,
         desk,
+        losses: None,
     };
-    tasks.spawn(lookout.run());
+    tasks.spawn(lookout.run(epoch));
     tasks.spawn(listen_to_clients(listener, house));
     let running = Running {
         listen: format!("ws://{listen}"),

@@ -5,11 +5,12 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use quorate_beacon::Operation;
 use quorate_rpc::beacon::v1::TurnPhase;
-use quorate_rpc::ledger::v1::{GetRulesRequest, GetTermRequest};
+use quorate_rpc::ledger::v1::{GetLossesRequest, GetRulesRequest, GetTermRequest};
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_sync::Term;
 use quorate_types::{
-    Committee, Decode, Encode, Genesis, Network, NextCommittee, RulesNumber, Sitting,
+    Committee, Decode, Encode, Epoch, Genesis, Height, Loss, Losses, Network, NextCommittee,
+    RulesNumber, Sitting,
 };
 use tokio::time::Instant;
 use tonic::Code;
@@ -61,6 +62,26 @@ pub struct Rules {
     /// The highest rules that each sitting member's program knows, by the endpoint's word; none of whom it has not heard. Empty if the
     /// endpoint's program is as old as the first rules.
     pub members: Vec<Option<RulesNumber>>,
+}
+
+/// A shard's losses, and the epoch up to which the endpoint proves that these are all.
+pub async fn losses(client: &Client, trust: &Trust) -> Result<(Epoch, Losses), Failure> {
+    let asked = within(GetLossesRequest {}, DEADLINE);
+    let answer = client.ledger().get_losses(asked).await;
+    let answer = answer
+        .map_err(|status| client.refused(&status))?
+        .into_inner();
+    let losses = answer.losses.iter().map(|loss| Loss {
+        epoch: Epoch(loss.epoch),
+        last: Height(loss.last_height),
+    });
+    let losses = losses.collect();
+    let header = trust.verify(answer.certificate.as_ref())?;
+    let proof = answer.proof.ok_or_else(|| client.incomplete("proof"))?;
+    header
+        .verify_losses(&losses, &proof.canonical)
+        .map_err(|error| unverified("list of losses", error))?;
+    Ok((header.header().epoch, losses))
 }
 
 /// The chain's rules, if the endpoint proves them.

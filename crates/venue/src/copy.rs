@@ -12,17 +12,20 @@ use quorate_settlement::{
     SignedOrder, Signer, fills_of,
 };
 use quorate_types::{
-    AccountId, AssetId, CodecError, Decode, DomainTag, Encode, FeedId, Height, IdentityKey,
-    IdentitySignature, InstrumentId, RejectCode, Round, Signature, SortedMap, ThresholdKey,
+    AccountId, AssetId, CodecError, Decode, DomainTag, Encode, FeedId, IdentityKey,
+    IdentitySignature, InstrumentId, Losses, RejectCode, Round, Signature, SortedMap, ThresholdKey,
 };
 
 use crate::limits::BATCH_LANE;
+use crate::trade::At;
 
 /// Certified entries of the market, for a copy to be made of.
 #[derive(Clone, Debug)]
 pub struct View {
-    /// The height at which they stand.
-    pub height: Height,
+    /// Where they stand.
+    pub at: At,
+    /// The market's losses up to that epoch.
+    pub losses: Losses,
     /// The clock, the parameters, all assets, feeds and instruments; accounts of the venue and its clients, and their lines and
     /// cancels there.
     pub entries: Vec<(EntryKey, Vec<u8>)>,

@@ -12,7 +12,8 @@
 //!
 //! Two orders meet, and a copy of the market carries the fill out at once: what the chain would refuse by now, nobody is told of.
 //! Then the trade is *matched*. With others it goes into a batch, an operation that the venue signs, which is handed in until its end
-//! is certified; the receipt says of each trade whether it was *certified* or *refused*, and why. `docs/venues.md` is the manual.
+//! is certified; the receipt says of each trade whether it was *certified* or *refused*, and why. If the market is a shard that is lost,
+//! and goes on below that end, the end is *void*: the batch is under way again. `docs/venues.md` is the manual.
 #![forbid(unsafe_code)]
 #![deny(clippy::float_arithmetic, clippy::as_conversions)]
 
@@ -33,5 +34,5 @@ pub use journal::{Journal, JournalError};
 pub use record::{Batched, Record};
 pub use refusal::{Refusal, Why};
 pub use state::{Contradiction, State};
-pub use trade::{End, Party, Trade};
+pub use trade::{At, End, Party, Trade};
 pub use venue::{BookChange, Closed, Effects, Manner, Placed, Venue};

@@ -3,9 +3,11 @@
 
 use quorate_settlement::SignedOrder;
 use quorate_types::{
-    CodecError, Decode, Encode, Hash32, Height, IdentitySignature, Reader, RejectCode, Round,
-    encode_list, encode_option,
+    CodecError, Decode, Encode, Epoch, Hash32, IdentitySignature, Losses, Reader, RejectCode,
+    Round, encode_list, encode_option,
 };
+
+use crate::trade::At;
 
 /// Something that has happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,12 +34,14 @@ pub enum Record {
         /// The batch's number.
         batch: u64,
         /// Where.
-        height: Height,
+        at: At,
         /// Why each of its trades was refused, if it was.
         refused: Vec<Option<RejectCode>>,
     },
     /// A batch will never be executed: its trades go into another one.
     Returned(u64),
+    /// The committee of a later epoch was heard of. Batches whose ends are void by these losses are under way again.
+    Term(Epoch, Losses),
 }
 
 /// A batch, without what its trades say already.
@@ -123,20 +127,21 @@ impl Encode for Record {
                 out.push(4);
                 batched.encode(out);
             }
-            Self::Settled {
-                batch,
-                height,
-                refused,
-            } => {
+            Self::Settled { batch, at, refused } => {
                 out.push(5);
                 batch.encode(out);
-                height.encode(out);
+                at.encode(out);
                 let codes: Vec<Code> = refused.iter().copied().map(Code).collect();
                 encode_list(&codes, out);
             }
             Self::Returned(batch) => {
                 out.push(6);
                 batch.encode(out);
+            }
+            Self::Term(epoch, losses) => {
+                out.push(7);
+                epoch.encode(out);
+                losses.encode(out);
             }
         }
     }
@@ -155,16 +160,17 @@ impl Decode for Record {
             3 => Self::Closed(Decode::decode(reader)?),
             4 => Self::Batched(Decode::decode(reader)?),
             5 => {
-                let (batch, height) = (Decode::decode(reader)?, Decode::decode(reader)?);
+                let (batch, at) = (Decode::decode(reader)?, Decode::decode(reader)?);
                 let most = quorate_settlement::limits::FILLS_MAX;
                 let codes: Vec<Code> = reader.list("codes of a batch", most)?;
                 Self::Settled {
                     batch,
-                    height,
+                    at,
                     refused: codes.into_iter().map(|code| code.0).collect(),
                 }
             }
             6 => Self::Returned(Decode::decode(reader)?),
+            7 => Self::Term(Decode::decode(reader)?, Decode::decode(reader)?),
             found => {
                 return Err(CodecError::Variant {
                     value: "record of a venue",

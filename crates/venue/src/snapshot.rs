@@ -1,13 +1,14 @@
 //! A state as bytes, so that its journal can begin anew with it.
 
+use quorate_settlement::limits::FILLS_MAX;
 use quorate_settlement::{Fill, SignedOrder};
 use quorate_types::{
     AccountId, CodecError, Decode, Encode, Height, Reader, codec_struct, decode_option,
     decode_version, encode_list, encode_option,
 };
 
-use crate::limits::{ACCOUNTS_MAX, BATCHES_MAX, OPEN_FILLS_MAX, ORDERS_MAX, PAST_FILLS_MAX};
-use crate::state::{Due, Resting, State};
+use crate::limits::{ACCOUNTS_MAX, OPEN_FILLS_MAX, ORDERS_MAX, PAST_FILLS_MAX};
+use crate::state::{Due, Past, Resting, State};
 
 /// An account and the nonce of its last order.
 struct Client {
@@ -52,6 +53,27 @@ impl Decode for Settled {
     }
 }
 
+impl Encode for Past {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.batched.encode(out);
+        self.at.encode(out);
+        encode_list(&self.fills, out);
+    }
+}
+
+impl Decode for Past {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            batched: Decode::decode(reader)?,
+            at: Decode::decode(reader)?,
+            fills: reader.list("fills of a batch", FILLS_MAX)?,
+        })
+    }
+}
+
+/// Trades that a state has, and so batches: after a loss all of them can be under way.
+const TRADES_MAX: usize = PAST_FILLS_MAX + OPEN_FILLS_MAX;
+
 /// Bounds of lists: more than there can be, since a few may come above each limit.
 fn most(limit: usize) -> u32 {
     u32::try_from(limit.saturating_mul(2)).unwrap_or(u32::MAX)
@@ -59,7 +81,7 @@ fn most(limit: usize) -> u32 {
 
 impl State {
     /// The version of the encoding.
-    const VERSION: u16 = 1;
+    const VERSION: u16 = 2;
 }
 
 impl Encode for State {
@@ -68,6 +90,8 @@ impl Encode for State {
         self.arrivals.encode(out);
         self.count.encode(out);
         self.reports.encode(out);
+        self.epoch.encode(out);
+        self.losses.encode(out);
         let clients = self.clients.iter().map(|(account, client)| Client {
             account: *account,
             nonce: client.nonce,
@@ -87,6 +111,7 @@ impl Encode for State {
         });
         encode_list(&due.collect::<Vec<_>>(), out);
         encode_list(&self.batches.values().cloned().collect::<Vec<_>>(), out);
+        encode_list(&self.past.iter().cloned().collect::<Vec<_>>(), out);
     }
 }
 
@@ -94,7 +119,7 @@ impl State {
     /// Whether its encoding stays within the bounds of decoding. One order that sweeps a book can make more trades for a while.
     pub(crate) fn can_be_read_back(&self) -> bool {
         let longest = u32::try_from(self.trades.len().max(self.due.len()));
-        longest.is_ok_and(|longest| longest <= most(PAST_FILLS_MAX + OPEN_FILLS_MAX))
+        longest.is_ok_and(|longest| longest <= most(TRADES_MAX))
     }
 }
 
@@ -105,6 +130,8 @@ impl Decode for State {
             arrivals: Decode::decode(reader)?,
             count: Decode::decode(reader)?,
             reports: Decode::decode(reader)?,
+            epoch: Decode::decode(reader)?,
+            losses: Decode::decode(reader)?,
             ..Self::default()
         };
         let clients: Vec<Client> = reader.list("clients", most(ACCOUNTS_MAX))?;
@@ -120,7 +147,7 @@ impl Decode for State {
             };
             state.rest(order.signed.order.id(), resting);
         }
-        let trades = reader.list("trades", most(PAST_FILLS_MAX + OPEN_FILLS_MAX))?;
+        let trades = reader.list("trades", most(TRADES_MAX))?;
         for trade in trades {
             let trade: crate::trade::Trade = trade;
             if trade.end.is_none() {
@@ -128,18 +155,19 @@ impl Decode for State {
             }
             state.trades.insert(trade.number, trade);
         }
-        let due: Vec<Numbered> = reader.list("fills", most(PAST_FILLS_MAX + OPEN_FILLS_MAX))?;
+        let due: Vec<Numbered> = reader.list("fills", most(TRADES_MAX))?;
         for due in due {
             let (fill, settled) = (due.fill, due.settled.0);
             state.due.insert(due.trade, Due { fill, settled });
         }
-        let batches: Vec<crate::record::Batched> = reader.list("batches", most(BATCHES_MAX))?;
+        let batches: Vec<crate::record::Batched> = reader.list("batches", most(TRADES_MAX))?;
         for batch in batches {
             for trade in &batch.trades {
                 state.loose.remove(trade);
             }
             state.batches.insert(batch.batch, batch);
         }
+        state.past = reader.list("past batches", most(TRADES_MAX))?.into();
         Ok(state)
     }
 }

@@ -1,14 +1,16 @@
 //! What a venue's records add up to: open orders, books, trades, and batches that are on their way.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use quorate_settlement::{Fill, SignedOrder};
-use quorate_types::{AccountId, Hash32, Height, InstrumentId, SortedMap};
+use quorate_types::{
+    AccountId, Epoch, Hash32, Height, InstrumentId, Losses, RejectCode, SortedMap,
+};
 
 use crate::book::{Book, Place};
 use crate::limits::PAST_FILLS_MAX;
 use crate::record::{Batched, Record};
-use crate::trade::{End, Party, Trade};
+use crate::trade::{At, End, Party, Trade};
 
 /// An order that rests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +49,15 @@ pub(crate) struct Due {
     pub(crate) settled: Option<Height>,
 }
 
+/// A batch that has ended, with all that it takes to hand it in again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Past {
+    pub(crate) batched: Batched,
+    pub(crate) at: At,
+    /// One for each of its trades.
+    pub(crate) fills: Vec<Fill>,
+}
+
 /// Everything that outlives a venue's process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct State {
@@ -56,6 +67,9 @@ pub struct State {
     pub(crate) count: u64,
     /// How many reports there were of them.
     pub(crate) reports: u64,
+    /// The newest epoch of the market that was seen, and the losses before it.
+    pub(crate) epoch: Epoch,
+    pub(crate) losses: Losses,
     pub(crate) clients: BTreeMap<AccountId, Client>,
     pub(crate) orders: BTreeMap<Hash32, Resting>,
     pub(crate) trades: BTreeMap<u64, Trade>,
@@ -63,6 +77,8 @@ pub struct State {
     pub(crate) due: BTreeMap<u64, Due>,
     /// Batches on their way, by number.
     pub(crate) batches: BTreeMap<u64, Batched>,
+    /// Batches of the trades that are remembered after their end, in the order in which they ended.
+    pub(crate) past: VecDeque<Past>,
     /// Derived from the rest, like all below.
     pub(crate) books: SortedMap<InstrumentId, Book>,
     /// Trades that are in no batch.
@@ -86,6 +102,12 @@ impl State {
     pub fn trades_under_way(&self) -> usize {
         let batches = self.batches.values().map(|batch| batch.trades.len());
         self.loose.len() + batches.sum::<usize>()
+    }
+
+    /// The newest epoch of the market that was seen: views of earlier ones are of no use.
+    #[must_use]
+    pub const fn epoch(&self) -> Epoch {
+        self.epoch
     }
 
     /// Whether an account has ever had an order here.
@@ -135,30 +157,18 @@ impl State {
                 self.batches.insert(batched.batch, batched.clone());
                 Ok(())
             }
-            Record::Settled {
-                batch,
-                height,
-                refused,
-            } => {
-                let batched = self.take_batch(*batch)?;
-                let operation = batched.operation;
-                for (trade, refused) in batched.trades.iter().zip(refused) {
-                    self.reports += 1;
-                    let end = End {
-                        report: self.reports,
-                        height: *height,
-                        operation,
-                        refused: *refused,
-                    };
-                    self.end(*trade, end)?;
-                }
-                self.forget_past();
-                Ok(())
-            }
+            Record::Settled { batch, at, refused } => self.settle(*batch, *at, refused),
             Record::Returned(batch) => {
                 let batched = self.take_batch(*batch)?;
                 self.loose.extend(batched.trades);
                 Ok(())
+            }
+            Record::Term(epoch, losses) => {
+                (self.epoch, self.losses) = (*epoch, losses.clone());
+                let past = std::mem::take(&mut self.past).into_iter();
+                let void;
+                (void, self.past) = past.partition(|past| self.is_void(past.at));
+                void.into_iter().try_for_each(|past| self.revive(past))
             }
         }
     }
@@ -243,6 +253,7 @@ impl State {
             is_taker_buy,
             time_ms,
             matched: self.reports,
+            voided: None,
             end: None,
         };
         let fill = Fill {
@@ -264,32 +275,71 @@ impl State {
         batched.ok_or(Contradiction("a batch that ended is not there"))
     }
 
-    fn end(&mut self, trade: u64, end: End) -> Result<(), Contradiction> {
-        let known = self.trades.get_mut(&trade);
-        let known = known.ok_or(Contradiction("a trade that ended is not there"))?;
-        known.end = Some(end);
-        match self.due.get_mut(&trade) {
-            Some(due) if end.refused.is_none() => due.settled = Some(end.height),
-            _ => {
-                self.due.remove(&trade);
+    fn settle(
+        &mut self,
+        batch: u64,
+        at: At,
+        refused: &[Option<RejectCode>],
+    ) -> Result<(), Contradiction> {
+        let batched = self.take_batch(batch)?;
+        let missing = Contradiction("a trade that ended is not there");
+        let mut fills = Vec::with_capacity(refused.len());
+        for (trade, refused) in batched.trades.iter().zip(refused) {
+            self.reports += 1;
+            self.trades.get_mut(trade).ok_or(missing)?.end = Some(End {
+                report: self.reports,
+                height: at.height,
+                operation: batched.operation,
+                refused: *refused,
+            });
+            let due = self.due.get_mut(trade).ok_or(missing)?;
+            due.settled = Some(at.height);
+            fills.push(due.fill);
+            if refused.is_some() {
+                self.due.remove(trade);
             }
         }
+        self.past.push_back(Past { batched, at, fills });
+        self.forget_past();
         Ok(())
     }
 
-    /// Forgets the oldest trades that have ended, also behind one that has not.
+    /// Forgets the batches that ended first, with their trades.
     fn forget_past(&mut self) {
         let kept = PAST_FILLS_MAX + self.trades_under_way();
-        // An end that came late stays as long as any.
-        let least = u64::try_from(PAST_FILLS_MAX).unwrap_or(u64::MAX);
-        let is_old = |end: End| self.reports - end.report >= least;
-        let past = self
-            .trades
-            .values()
-            .filter(|trade| trade.end.is_some_and(is_old));
-        let old = past.take(self.trades.len().saturating_sub(kept));
-        for number in old.map(|trade| trade.number).collect::<Vec<_>>() {
-            self.trades.remove(&number);
+        while let Some(oldest) = self.past.front()
+            && self.trades.len() >= kept + oldest.batched.trades.len()
+        {
+            for trade in &oldest.batched.trades {
+                self.trades.remove(trade);
+            }
+            self.past.pop_front();
         }
+    }
+
+    /// Where the last batch ended.
+    pub(crate) fn ended(&self) -> At {
+        let ends = self.past.iter().map(|past| past.at);
+        ends.max().unwrap_or_default()
+    }
+
+    /// Whether what was certified there never happened.
+    pub(crate) fn is_void(&self, at: At) -> bool {
+        self.losses.void_above(at.epoch, at.height).is_some()
+    }
+
+    /// Has a batch under way again. It is signed, and anybody who has it may have it executed: so its trades go into no other one
+    /// before its last round has passed.
+    fn revive(&mut self, past: Past) -> Result<(), Contradiction> {
+        for (number, fill) in past.batched.trades.iter().zip(past.fills) {
+            let trade = self.trades.get_mut(number);
+            let trade = trade.ok_or(Contradiction("a trade whose end is void is not there"))?;
+            self.reports += 1;
+            (trade.voided, trade.end) = (Some(self.reports), None);
+            let settled = None;
+            self.due.insert(*number, Due { fill, settled });
+        }
+        self.batches.insert(past.batched.batch, past.batched);
+        Ok(())
     }
 }

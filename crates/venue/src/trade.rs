@@ -1,12 +1,12 @@
 //! What a venue has matched, and what became of it on the chain.
 
 use quorate_types::{
-    AccountId, CodecError, Decode, Encode, Hash32, Height, InstrumentId, Reader, RejectCode,
-    codec_struct, decode_option, encode_option,
+    AccountId, CodecError, Decode, Encode, Epoch, Hash32, Header, Height, InstrumentId, Reader,
+    RejectCode, codec_struct, decode_option, encode_option,
 };
 
-/// Two orders that met. What is reported of it has numbers of its own, ascending over the whole venue: one when it was matched, and
-/// one when the chain has certified its end.
+/// Two orders that met. What is reported of it has numbers of its own, ascending over the whole venue: one when it was matched,
+/// one when the chain has certified its end, and one if that end turns out to be void.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trade {
     /// Number among the venue's trades, from 1.
@@ -25,8 +25,36 @@ pub struct Trade {
     pub time_ms: u64,
     /// Number of the report that it was matched.
     pub matched: u64,
+    /// Number of the last report that an end of it was void, because the market was lost.
+    pub voided: Option<u64>,
     /// What the chain made of it, once that is certified.
     pub end: Option<End>,
+}
+
+impl Trade {
+    /// Number of the newest report of it.
+    #[must_use]
+    pub fn last_report(&self) -> u64 {
+        let ended = self.end.map(|end| end.report);
+        ended.or(self.voided).unwrap_or(self.matched)
+    }
+}
+
+/// A height as the committee of an epoch has it. That of a later epoch is the later one: after a loss it can be lower.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct At {
+    /// The epoch.
+    pub epoch: Epoch,
+    /// The height.
+    pub height: Height,
+}
+codec_struct!(At { epoch, height });
+
+impl From<&Header> for At {
+    fn from(header: &Header) -> Self {
+        let (epoch, height) = (header.epoch, header.height);
+        Self { epoch, height }
+    }
 }
 
 /// One side of a trade.
@@ -83,6 +111,7 @@ impl Encode for Trade {
         self.is_taker_buy.encode(out);
         self.time_ms.encode(out);
         self.matched.encode(out);
+        encode_option(self.voided.as_ref(), out);
         encode_option(self.end.as_ref(), out);
     }
 }
@@ -98,6 +127,7 @@ impl Decode for Trade {
             is_taker_buy: Decode::decode(reader)?,
             time_ms: Decode::decode(reader)?,
             matched: Decode::decode(reader)?,
+            voided: decode_option(reader, "report that an end is void")?,
             end: decode_option(reader, "end of a trade")?,
         })
     }

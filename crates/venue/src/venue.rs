@@ -15,7 +15,7 @@ use crate::limits::{BATCH_ROUNDS, ORDER_LIFE_MS};
 use crate::record::Record;
 use crate::refusal::Why;
 use crate::state::State;
-use crate::trade::Trade;
+use crate::trade::{At, Trade};
 
 pub use orders::{Manner, Placed};
 
@@ -27,11 +27,11 @@ pub struct Venue {
     state: State,
     copy: Option<Copy>,
     /// The highest view, and its time in milliseconds: the chain's, unless it came earlier than that.
-    seen: Option<(Height, u64)>,
+    seen: Option<(At, u64)>,
     /// Numbers of the next batch: in its lane, and among batches. None while that hangs on batches under way.
     next: Option<(u64, u64)>,
-    /// The last height at which a batch ended: what is known of numbers before it is out of date.
-    ended: Height,
+    /// Where the last batch ended: what is known of numbers before it is out of date.
+    ended: At,
     /// Batches below this number are executed, as the last view shows.
     executed: u64,
     /// When batches were handed in for the last time, in milliseconds.
@@ -48,7 +48,7 @@ pub struct Venue {
 pub struct Effects {
     /// For the journal.
     pub records: Vec<Record>,
-    /// Trades that were matched, or that ended, in the order of their reports.
+    /// Trades that were matched, that ended, or whose end is void, in the order of their reports.
     pub trades: Vec<Trade>,
     /// Orders that left their books before they were filled.
     pub closed: Vec<Closed>,
@@ -90,9 +90,8 @@ impl Venue {
     /// The venue that signs with `key` for `account`, where its journal ends.
     #[must_use]
     pub fn new(facts: Facts, account: AccountId, key: IdentitySecret, state: State) -> Self {
-        let ends = state.trades.values().filter_map(|trade| trade.end);
         Self {
-            ended: ends.map(|end| end.height).max().unwrap_or(Height(0)),
+            ended: state.ended(),
             // Batches after the last one that is under way may have ended: only the chain can tell.
             next: None,
             facts,
@@ -127,14 +126,21 @@ impl Venue {
         self.copy.as_ref().map(Copy::market)
     }
 
-    /// Learns what the chain has certified, in any order with what became of batches.
+    /// Learns what the chain has certified, in any order with what became of batches. A view of an earlier epoch than
+    /// one before it is ignored: it may be void.
     ///
     /// # Errors
     /// [`MarketError`] for a view that is none; then nothing has changed.
     pub fn see(&mut self, view: &View, now_ms: u64) -> Result<(), MarketError> {
+        if view.at.epoch < self.state.epoch {
+            return Ok(());
+        }
         let mut copy = Copy::new(self.facts, self.account, view)?;
+        if view.at.epoch > self.state.epoch {
+            self.begin_term(view);
+        }
         let numbers = copy.numbers();
-        let seen = |settled: Option<Height>| settled.is_some_and(|height| height <= view.height);
+        let seen = |settled: Option<Height>| settled.is_some_and(|height| height <= view.at.height);
         self.state.due.retain(|_, due| !seen(due.settled));
         // Batches below the venue's next number are in the view, also if nobody has heard of their end.
         let executed = self.state.batches.range(..numbers.1);
@@ -145,14 +151,25 @@ impl Venue {
                 let _ = copy.fill(&due.fill);
             }
         }
-        if self.seen.is_none_or(|(height, _)| height < view.height) {
+        if self.seen.is_none_or(|(at, _)| at < view.at) {
             // A validator that catches up has ever newer heights, all of them old: only the chain's clock tells.
-            self.seen = Some((view.height, now_ms.min(copy.clock().now_ms)));
+            self.seen = Some((view.at, now_ms.min(copy.clock().now_ms)));
         }
         self.copy = Some(copy);
-        self.give_up(view.height, numbers);
+        self.give_up(view.at, numbers);
         self.close_overdue();
         Ok(())
+    }
+
+    /// Takes back the ends of trades that the losses of a view make void.
+    fn begin_term(&mut self, view: &View) {
+        let before = self.state.reports;
+        self.record(Record::Term(view.at.epoch, view.losses.clone()));
+        self.ended = self.state.ended();
+        let trades = self.state.trades.values().copied();
+        let mut void: Vec<Trade> = trades.filter(|it| it.last_report() > before).collect();
+        void.sort_by_key(Trade::last_report);
+        self.effects.trades.extend(void);
     }
 
     /// What is to be done since this was last called.

@@ -14,14 +14,14 @@ use quorate_rpc::settlement::v1::{SubscribeEventsRequest, SubscribeEventsRespons
 use quorate_rpc::submit::v1::BatchSubmitTransactionsRequest;
 use quorate_rpc::submit::v1::submit_result::Result as Verdict;
 use quorate_rpc::types::v1::market_event::Event;
-use quorate_rpc::{ErrorReason, metadata_of, reason_of};
 use quorate_settlement::SignedOperation;
-use quorate_types::{Encode, Hash32, Height, Outcome, TransactionId};
+use quorate_types::{Encode, Hash32, Outcome, TransactionId};
+use quorate_venue::At;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval};
-use tonic::{Status, Streaming};
-use tracing::{debug, error};
+use tonic::Streaming;
+use tracing::debug;
 
 use super::desk::Input;
 use super::endpoints::{Endpoints, STALL, whole};
@@ -103,7 +103,8 @@ impl Courier {
         }
     }
 
-    /// Events from where they ended, or from now on if that is refused, as it is with a liar's token: batches are asked for by themselves.
+    /// Events from where they ended, or from now on if that is refused, as it is after a loss or with a liar's token:
+    /// batches are asked for by themselves.
     async fn follow(
         &mut self,
         client: &Client,
@@ -111,12 +112,10 @@ impl Courier {
         let mut service = SettlementServiceClient::new(client.channel());
         if let Some(token) = self.token.clone() {
             let start = Some(Start::ResumeToken(token));
-            match service
-                .subscribe_events(SubscribeEventsRequest { start })
-                .await
-            {
+            let answer = service.subscribe_events(SubscribeEventsRequest { start });
+            match answer.await {
                 Ok(answer) => return Ok(answer.into_inner()),
-                Err(status) => tell_of_loss(&status),
+                Err(status) => debug!(reason = status.message(), "events begin anew"),
             }
         }
         let answer = service.subscribe_events(SubscribeEventsRequest { start: None });
@@ -180,12 +179,12 @@ impl Courier {
     }
 
     /// Brings the venue what became of a batch, if that is certified.
-    async fn take(&mut self, id: Hash32, outcome: Result<Option<(Height, Outcome)>, Failure>) {
+    async fn take(&mut self, id: Hash32, outcome: Result<Option<(At, Outcome)>, Failure>) {
         match outcome {
-            Ok(Some((height, outcome))) => {
+            Ok(Some((at, outcome))) => {
                 self.under_way.remove(&id);
                 // Nobody is left to hear of it only when the venue stops.
-                let _ = self.desk.send(Input::Settled(id, height, outcome)).await;
+                let _ = self.desk.send(Input::Settled(id, at, outcome)).await;
             }
             // It is handed in again until somebody knows it.
             known => {
@@ -198,23 +197,8 @@ impl Courier {
     }
 }
 
-/// Tells the operator if events cannot go on because some of them never happened.
-fn tell_of_loss(status: &Status) {
-    if reason_of(status) == Some(ErrorReason::CursorVoid) {
-        let last = metadata_of(status, "last_height");
-        error!(
-            height = last.and_then(|last| last.parse::<u64>().ok()),
-            "a validator says that the market was lost: trades that were reported above this height may not have happened"
-        );
-    }
-}
-
 /// What became of a batch, proved; none while that is not certified.
-async fn ask(
-    client: &Client,
-    trust: &Trust,
-    id: Hash32,
-) -> Result<Option<(Height, Outcome)>, Failure> {
+async fn ask(client: &Client, trust: &Trust, id: Hash32) -> Result<Option<(At, Outcome)>, Failure> {
     let outcome = client.outcome(TransactionId(id.0)).await?;
     let Some(outcome) = outcome.filter(|outcome| outcome.certificate.is_some()) else {
         return Ok(None);
@@ -231,9 +215,9 @@ async fn ask(
     if receipt.transaction.0 != id.0 {
         return Err(client.incomplete("receipt that was asked for"));
     }
-    let height = header.header().height;
+    let at = At::from(header.header());
     if let Outcome::Rejected { code } = &receipt.outcome {
-        debug!(batch = %id, %height, code = code.name(), "rejected");
+        debug!(batch = %id, height = at.height.0, code = code.name(), "rejected");
     }
-    Ok(Some((height, receipt.outcome)))
+    Ok(Some((at, receipt.outcome)))
 }

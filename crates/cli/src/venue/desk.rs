@@ -7,10 +7,10 @@ use quorate_node::time::unix_millis;
 use quorate_settlement::{Account, SignedOperation};
 use quorate_store::disk::OsDisk;
 use quorate_types::{
-    AccountId, Decode, EntryKey, Hash32, Height, IdentityKey, Outcome, RejectCode, SortedMap,
+    AccountId, Decode, EntryKey, Hash32, IdentityKey, Outcome, RejectCode, SortedMap,
 };
 use quorate_venue::message::{Channel, Request, Told, tell, tell_tickers};
-use quorate_venue::{Journal, JournalError, Refusal, Venue, View};
+use quorate_venue::{At, Journal, JournalError, Refusal, Venue, View};
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 use tracing::warn;
@@ -38,7 +38,7 @@ pub(super) enum Input {
     /// Nobody could log in for an account: it need not be watched, unless it has ordered here.
     Unwatch(AccountId),
     /// The chain certified what became of a batch.
-    Settled(Hash32, Height, Outcome),
+    Settled(Hash32, At, Outcome),
     /// The chain's newest state.
     View(Box<View>),
     /// Time passes.
@@ -128,18 +128,30 @@ impl Desk {
                     self.watched.remove(&account);
                 }
             }
-            Input::Settled(operation, height, outcome) => {
-                self.venue.settle(operation, height, &outcome);
+            Input::Settled(operation, at, outcome) => {
+                self.venue.settle(operation, at, &outcome);
             }
             Input::View(view) => {
                 if self.venue.market().is_none() {
                     self.judge_start(&view);
                 }
-                if let Err(error) = self.venue.see(&view, now_ms) {
-                    warn!(height = view.height.0, %error, "what the chain certified makes no market");
-                }
+                self.see(&view, now_ms);
             }
             Input::Tick => {}
+        }
+    }
+
+    fn see(&mut self, view: &View, now_ms: u64) {
+        let before = self.venue.state().trades_under_way();
+        if let Err(error) = self.venue.see(view, now_ms) {
+            warn!(height = view.at.height.0, %error, "what the chain certified makes no market");
+        }
+        let trades = self.venue.state().trades_under_way() - before;
+        if trades > 0 {
+            warn!(
+                trades,
+                "the market was lost, and has gone back: ends of trades are void, and they are handed in again"
+            );
         }
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use quorate_console::client::{Client, DEADLINE, within};
+use quorate_console::epoch;
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
@@ -13,10 +14,11 @@ use quorate_node::time::unix_millis;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_rpc::settlement::v1::{GetEntryRequest, ListInstrumentsRequest};
 use quorate_types::{
-    AccountId, BudgetKey, Encode, EntryKey, FeedId, Genesis, Height, InstrumentId, OrdersKey,
+    AccountId, BudgetKey, Encode, EntryKey, Epoch, FeedId, Genesis, Height, InstrumentId, Losses,
+    OrdersKey,
 };
-use quorate_venue::View;
 use quorate_venue::limits::VIEW_LIFE_MS;
+use quorate_venue::{At, View};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -42,15 +44,19 @@ pub(super) struct Lookout {
     pub(super) venue: AccountId,
     pub(super) watched: Watched,
     pub(super) desk: mpsc::Sender<Input>,
+    /// The market's losses, and the epoch up to which they are proved.
+    pub(super) losses: Option<(Epoch, Losses)>,
 }
 
 impl Lookout {
-    pub(super) async fn run(mut self) {
-        let mut highest = Height(0);
+    /// Watches from an epoch on.
+    pub(super) async fn run(mut self, epoch: Epoch) {
+        let height = Height(0);
+        let mut highest = At { epoch, height };
         loop {
             match self.look(highest).await {
                 Ok(view) => {
-                    highest = view.height;
+                    highest = view.at;
                     if self.desk.send(Input::View(Box::new(view))).await.is_err() {
                         return;
                     }
@@ -61,29 +67,43 @@ impl Lookout {
         }
     }
 
-    async fn look(&mut self, highest: Height) -> Result<View, Failure> {
+    async fn look(&mut self, highest: At) -> Result<View, Failure> {
         let client = self.endpoints.client().await?;
         let certificate = whole(client.certificate(None)).await?;
         let header = self.trust.verify(Some(&certificate))?;
-        let height = header.header().height;
+        let at = At::from(header.header());
         // The venue has forgotten the fills that an older view lacks.
-        if height < highest {
-            let error = anyhow!(
-                "{} is at height {height}, behind {highest}",
-                client.endpoint()
-            );
+        if at < highest {
+            let [at, highest] =
+                [at, highest].map(|at| format!("height {} of epoch {}", at.height, at.epoch));
+            let error = anyhow!("{} is at {at}, behind {highest}", client.endpoint());
             return Err(Failure::new(Kind::Endpoint, error));
         }
         let age = Duration::from_millis(unix_millis().saturating_sub(header.header().timestamp_ms));
-        note(&mut self.endpoints, height > highest, age)?;
+        note(&mut self.endpoints, at > highest, age)?;
+        let losses = whole(self.losses(&client, at.epoch)).await?;
         let keys = whole(self.keys(&client)).await?;
         let read = |key| whole(read(&client, &header, key));
         let entries = stream::iter(keys).map(read).buffer_unordered(AT_ONCE);
         let entries: Vec<_> = entries.try_collect().await?;
         Ok(View {
-            height,
+            at,
+            losses,
             entries: entries.into_iter().flatten().collect(),
         })
+    }
+
+    /// The losses up to an epoch: they change with the committee alone.
+    async fn losses(&mut self, client: &Client, epoch: Epoch) -> Result<Losses, Failure> {
+        if let Some((_, losses)) = self.losses.as_ref().filter(|(of, _)| *of == epoch) {
+            return Ok(losses.clone());
+        }
+        let (proved, losses) = epoch::losses(client, &self.trust).await?;
+        if proved != epoch {
+            return Err(client.incomplete("losses of the epoch of its newest height"));
+        }
+        self.losses = Some((proved, losses.clone()));
+        Ok(losses)
     }
 
     /// Everything that the venue's copy of the market needs.

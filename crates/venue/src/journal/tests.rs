@@ -1,10 +1,11 @@
 use quorate_settlement::{Expiry, Order, SignedOrder};
 use quorate_store::disk::MemoryDisk;
-use quorate_types::{AccountId, ChainId, Hash32, Height, IdentitySignature, InstrumentId, ShardId};
+use quorate_types::{AccountId, ChainId, Hash32, IdentitySignature, InstrumentId, ShardId};
 
 use super::*;
 use crate::limits::{OPEN_FILLS_MAX, PAST_FILLS_MAX};
 use crate::record::Batched;
+use crate::trade::At;
 
 /// A journal with short segments, and the state that it stands for.
 struct Desk {
@@ -153,12 +154,8 @@ fn many_trades_make_no_state_that_cannot_be_read() {
         batch += 1;
         desk.batch(batch, BATCH);
         let refused = vec![Some(quorate_types::RejectCode::NoPrice); BATCH];
-        let height = Height(batch);
-        desk.step(&[Record::Settled {
-            batch,
-            height,
-            refused,
-        }]);
+        let at = At::default();
+        desk.step(&[Record::Settled { batch, at, refused }]);
         assert!(
             desk.state.trades[&first].end.is_some(),
             "it can be reported"
@@ -169,12 +166,8 @@ fn many_trades_make_no_state_that_cannot_be_read() {
     assert!(desk.journal.anew.is_some());
     desk.assert_opens_again();
 
-    let (batch, height, refused) = (0, Height(1), vec![None; BATCH]);
-    desk.step(&[Record::Settled {
-        batch,
-        height,
-        refused,
-    }]);
+    let (batch, at, refused) = (0, At::default(), vec![None; BATCH]);
+    desk.step(&[Record::Settled { batch, at, refused }]);
     assert_eq!(desk.state.trades.len(), PAST_FILLS_MAX);
     assert!(desk.state.trades[&1].end.is_some(), "a late end too");
 }

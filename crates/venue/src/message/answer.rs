@@ -118,6 +118,8 @@ pub enum Stage {
     Certified,
     /// The chain has refused it: nothing changed hands.
     Failed,
+    /// The market was lost, and any end that was reported before never happened. It is matched again, and gets another one.
+    Void,
 }
 
 /// A trade as one of its sides sees it.
@@ -178,6 +180,16 @@ pub fn fills_of(trade: &Trade, account: AccountId, after: u64) -> Vec<FillShown>
             operation: None,
             error: None,
         };
+        if trade.matched > after {
+            shown.push(matched.clone());
+        }
+        if let Some(report) = trade.voided.filter(|report| *report > after) {
+            shown.push(FillShown {
+                report,
+                state: Stage::Void,
+                ..matched.clone()
+            });
+        }
         if let Some(end) = trade.end.filter(|end| end.report > after) {
             shown.push(FillShown {
                 report: end.report,
@@ -189,11 +201,8 @@ pub fn fills_of(trade: &Trade, account: AccountId, after: u64) -> Vec<FillShown>
                 height: Some(end.height.0),
                 operation: Some(end.operation.to_hex()),
                 error: end.refused.map(|code| Refusal::Market(code).into()),
-                ..matched.clone()
+                ..matched
             });
-        }
-        if trade.matched > after {
-            shown.insert(0, matched);
         }
     }
     shown

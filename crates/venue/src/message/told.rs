@@ -49,13 +49,13 @@ fn value(data: &impl Serialize) -> Value {
 pub fn tell(effects: &Effects) -> Vec<Told> {
     let mut all = Vec::new();
     for trade in &effects.trades {
-        let number = trade.end.map_or(trade.matched, |end| end.report);
+        let number = trade.last_report();
         for party in &trade.parties {
             let channel = Channel::Fills(party.account);
             let fills = fills_of(trade, party.account, number - 1);
             all.extend(fills.iter().map(|fill| told(channel, number, fill)));
         }
-        if trade.end.is_none() {
+        if number == trade.matched {
             let channel = Channel::Trades(trade.instrument);
             all.push(told(channel, trade.number, &TradeShown::from(trade)));
         }

@@ -6,11 +6,12 @@
 use quorate_settlement::{
     Body, Fill, Operation, SignedOperation, Signer, fills_of, limits::FILLS_MAX,
 };
-use quorate_types::{DomainTag, Hash32, Height, IdentitySignature, Outcome, RejectCode, Round};
+use quorate_types::{DomainTag, Hash32, IdentitySignature, Outcome, RejectCode, Round};
 
 use super::Venue;
 use crate::limits::{BATCH_LANE, BATCH_ROUNDS, BATCHES_MAX, BATCHES_SMALL, RESEND_MS};
 use crate::record::{Batched, Record};
+use crate::trade::At;
 
 impl Venue {
     /// Operations whose end is not known.
@@ -18,8 +19,11 @@ impl Venue {
         self.state.batches.values().map(|batch| batch.operation)
     }
 
-    /// Learns what the chain has certified of a batch. What is no batch under way is ignored.
-    pub fn settle(&mut self, operation: Hash32, height: Height, outcome: &Outcome) {
+    /// Learns what the chain has certified of a batch. What is no batch under way is ignored, and so is what is void.
+    pub fn settle(&mut self, operation: Hash32, at: At, outcome: &Outcome) {
+        if self.state.is_void(at) {
+            return;
+        }
         let mut batches = self.state.batches.values();
         let batch = batches.find(|batch| batch.operation == operation);
         let Some((number, count)) = batch.map(|batch| (batch.batch, batch.trades.len())) else {
@@ -34,19 +38,19 @@ impl Venue {
             // It came too early, or in a block of junk. It is handed in again, and may be executed yet.
             Outcome::Rejected { .. } | Outcome::Applied { .. } => return,
         };
-        self.end_batch(number, height, refused);
+        self.end_batch(number, at, refused);
     }
 
-    fn end_batch(&mut self, number: u64, height: Height, refused: Vec<Option<RejectCode>>) {
+    fn end_batch(&mut self, number: u64, at: At, refused: Vec<Option<RejectCode>>) {
         let Some(batch) = self.state.batches.get(&number) else {
             return;
         };
         let trades = batch.trades.clone();
-        self.ended = self.ended.max(height);
+        self.ended = self.ended.max(at);
         self.sent.remove(&number);
         self.record(Record::Settled {
             batch: number,
-            height,
+            at,
             refused,
         });
         let ended = trades
@@ -55,9 +59,9 @@ impl Venue {
         self.effects.trades.extend(ended.copied());
     }
 
-    /// Takes batches back that will never be executed, as a view at `height` shows where these `numbers` come next, and goes on with
+    /// Takes batches back that will never be executed, as a view shows `at` which these `numbers` come next, and goes on with
     /// those numbers once no batch waits.
-    pub(super) fn give_up(&mut self, height: Height, numbers: (u64, u64)) {
+    pub(super) fn give_up(&mut self, at: At, numbers: (u64, u64)) {
         let round = self.round();
         let waiting = self.state.batches.range(numbers.1..);
         let late = waiting.filter(|(_, batch)| batch.valid_until < round);
@@ -68,7 +72,7 @@ impl Venue {
             self.record(Record::Returned(batch));
         }
         self.executed = numbers.1;
-        if self.waiting() == 0 && height >= self.ended {
+        if self.waiting() == 0 && at >= self.ended {
             self.next = Some(numbers);
         }
     }
@@ -117,7 +121,8 @@ impl Venue {
             self.record(Record::Batched(batched));
             self.next = Some((sequence + 1, batch + 1));
         }
-        for (number, batch) in &self.state.batches {
+        // After a loss there can be more: their turn comes.
+        for (number, batch) in self.state.batches.iter().take(BATCHES_MAX) {
             let sent = self.sent.get(number);
             if sent.is_none_or(|sent| now_ms.saturating_sub(*sent) >= RESEND_MS) {
                 self.sent.insert(*number, now_ms);

@@ -220,8 +220,7 @@ impl Venue {
     pub fn trades_since(&self, account: AccountId, report: u64) -> Vec<Trade> {
         let own = self.state.trades.values().filter(|trade| {
             let is_party = trade.parties.iter().any(|party| party.account == account);
-            let last = trade.end.map_or(trade.matched, |end| end.report);
-            is_party && last > report
+            is_party && trade.last_report() > report
         });
         own.copied().collect()
     }

@@ -1,4 +1,4 @@
-//! Whatever is lost on the way and whenever the venue is killed: each trade ends once, as the chain has it.
+//! Whatever is lost on the way and whenever the venue is killed, and though the market is lost: each trade ends once, as the chain has it.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_settlement::SignedOperation;
 use quorate_types::{Decode, Encode, Hash32, Height, Outcome};
-use quorate_venue::{Manner, State, Trade};
+use quorate_venue::{At, Manner, State, Trade};
 
 use super::world::{ADA, BOB, World};
 
@@ -21,10 +21,10 @@ impl Heard {
             let (first, known) = self.0.entry(trade.number).or_insert((*trade, None));
             assert_eq!((first.parties, first.lots), (trade.parties, trade.lots));
             assert!(
-                known.is_none() || *known == is_certified,
-                "an end stays what it is"
+                known.is_none() || *known == is_certified || trade.voided > first.voided,
+                "an end stays what it is, unless it is taken back"
             );
-            *known = is_certified;
+            (*first, *known) = (*trade, is_certified);
         }
     }
 }
@@ -33,16 +33,40 @@ impl Heard {
 #[derive(Default)]
 struct Pool {
     batches: Vec<SignedOperation>,
-    receipts: Vec<(Hash32, Height, Outcome)>,
+    receipts: Vec<(Hash32, At, Outcome)>,
+    /// All that were ordered.
+    ordered: Vec<SignedOperation>,
+    /// Receipts above a loss: validators of the lost committee still hand them out.
+    void: Vec<(Hash32, At, Outcome)>,
 }
 
-fn run(seed: u64) -> (usize, usize) {
+impl Pool {
+    /// The chain goes back to a height. Whoever has a batch hands it in again.
+    fn lose(&mut self, last: Height) {
+        let receipts = std::mem::take(&mut self.receipts).into_iter();
+        (self.receipts, self.void) = receipts.partition(|(_, at, _)| at.height <= last);
+        let is_void = |id| self.void.iter().any(|(other, ..)| *other == id);
+        let again = self.ordered.iter().filter(|it| is_void(it.operation.id()));
+        self.batches.extend(again.cloned());
+    }
+}
+
+/// Gives how many trades there were, how many crashes, and how many trades had an end that was void.
+fn run(seed: u64) -> [usize; 3] {
     let mut dice = ChaCha8Rng::seed_from_u64(seed);
     let mut below = |count: u64| dice.next_u64() % count;
     let (mut world, mut pool, mut heard) = (World::new(), Pool::default(), Heard::default());
     let mut crashes = 0;
     let start = world.held(ADA);
+    let mut kept = None;
     for step in 0..400 {
+        if step == 20 && seed % 2 == 1 {
+            kept = Some(world.keep());
+        }
+        if let Some(kept) = kept.take_if(|_| step == 150) {
+            pool.lose(kept.0);
+            world.turn(Some(kept));
+        }
         // At the end all is quiet, and everything must come to rest.
         let is_calm = step >= 300;
         match below(8) {
@@ -71,6 +95,7 @@ fn run(seed: u64) -> (usize, usize) {
             let place = usize::try_from(below(pool.batches.len().try_into().unwrap())).unwrap();
             let batch = pool.batches.swap_remove(place);
             let (id, outcome) = world.order(&batch);
+            pool.ordered.push(batch.clone());
             if below(4) == 0 {
                 pool.batches.push(batch);
             }
@@ -80,14 +105,14 @@ fn run(seed: u64) -> (usize, usize) {
                 .iter()
                 .any(|(other, _, before)| *other == id && matches!(before, Outcome::Market { .. }));
             if !known {
-                pool.receipts.push((id, world.height.next(), outcome));
+                pool.receipts.push((id, world.next(), outcome));
             }
         }
         world.pass(500);
         let under_way: Vec<Hash32> = world.venue.under_way().collect();
-        for (id, height, outcome) in &pool.receipts {
+        for (id, at, outcome) in pool.void.iter().chain(&pool.receipts) {
             if under_way.contains(id) && (is_calm || below(2) == 0) {
-                world.venue.settle(*id, *height, outcome);
+                world.venue.settle(*id, *at, outcome);
             }
         }
     }
@@ -103,7 +128,7 @@ fn run(seed: u64) -> (usize, usize) {
             let outcome = before
                 .next()
                 .map_or(outcome, |(_, _, outcome)| outcome.clone());
-            world.venue.settle(id, world.height.next(), &outcome);
+            world.venue.settle(id, world.next(), &outcome);
         }
         world.pass(3_100);
     }
@@ -125,18 +150,16 @@ fn run(seed: u64) -> (usize, usize) {
         start + lots,
         "seed {seed}: what was certified is what changed hands"
     );
-    (heard.0.len(), crashes)
+    let void = heard.0.values().filter(|(it, _)| it.voided.is_some());
+    [heard.0.len(), crashes, void.count()]
 }
 
 #[test]
 fn no_trade_is_lost_or_settled_twice_whenever_the_venue_is_killed() {
-    let (mut trades, mut crashes) = (0, 0);
-    for seed in 0..6 {
-        let (some, times) = run(seed);
-        (trades, crashes) = (trades + some, crashes + times);
-    }
+    let runs: Vec<_> = (0..6).map(run).collect();
+    let [trades, crashes, void] = [0, 1, 2].map(|at| runs.iter().map(|run| run[at]).sum::<usize>());
     assert!(
-        trades > 100 && crashes > 100,
-        "{trades} trades, {crashes} crashes"
+        trades > 100 && crashes > 100 && void > 10,
+        "{trades} trades, {crashes} crashes, {void} void"
     );
 }

@@ -5,6 +5,7 @@
 mod answers;
 mod batches;
 mod crashes;
+mod losses;
 mod messages;
 mod trades;
 mod world;

@@ -96,7 +96,7 @@ fn a_client_hears_of_each_trade_twice_and_sees_gaps_in_a_book() {
     );
     let (id, outcome) = world.order(&effects.batches[0]);
     world.end_block();
-    world.venue.settle(id, world.height, &outcome);
+    world.venue.settle(id, world.at(), &outcome);
     assert_eq!(tell(&world.effects()).len(), 2);
     let fills = ask(&mut world, &Request::Fills(ada, 0));
     let fills: Vec<FillShown> = serde_json::from_value(fills).unwrap();

@@ -29,9 +29,9 @@ fn trades_go_by_price_and_time_and_are_reported_twice() {
     let (id, outcome) = world.order(batch);
     world.end_block();
     assert_eq!((world.held(ADA), world.held(BOB)), (2, 5));
-    world.venue.settle(id, world.height, &outcome);
+    world.venue.settle(id, world.at(), &outcome);
     // Told again: nothing happens twice.
-    world.venue.settle(id, world.height, &outcome);
+    world.venue.settle(id, world.at(), &outcome);
     let ended = world.effects().trades;
     assert_eq!(ended.len(), 3);
     for (trade, number) in ended.iter().zip(4..) {
@@ -61,7 +61,7 @@ fn a_line_is_used_up_by_what_is_on_its_way_and_goes_on_when_it_is_raised() {
     let batches = world.effects().batches;
     for batch in &batches {
         let (id, outcome) = world.order(batch);
-        world.venue.settle(id, world.height.next(), &outcome);
+        world.venue.settle(id, world.next(), &outcome);
     }
     world.end_block();
     for trade in world.effects().trades {
@@ -95,7 +95,7 @@ fn what_the_market_refuses_by_then_fails_with_its_code_and_others_do_not() {
     world.price(1_915 * super::world::ONE);
     let (id, outcome) = world.order(&batch);
     world.end_block();
-    world.venue.settle(id, world.height, &outcome);
+    world.venue.settle(id, world.at(), &outcome);
     let ended = world.effects().trades;
     let codes: Vec<_> = ended
         .iter()

@@ -12,9 +12,9 @@ use quorate_settlement::{
 use quorate_store::disk::MemoryDisk;
 use quorate_types::{
     AccountId, DomainTag, EntryKey, Epoch, Hash32, Height, IdentityKey, IdentitySignature,
-    InstrumentId, Outcome, RejectCode, Round, Signature, ThresholdKey,
+    InstrumentId, Loss, Losses, Outcome, RejectCode, Round, Signature, ThresholdKey,
 };
-use quorate_venue::{Effects, Journal, Manner, Placed, Refusal, Venue, View};
+use quorate_venue::{At, Effects, Journal, Manner, Placed, Refusal, Venue, View};
 
 pub(crate) const PERPETUAL: InstrumentId = InstrumentId(1);
 pub(crate) const DOLLAR: u128 = 1_000_000;
@@ -53,6 +53,8 @@ pub(crate) struct World {
     pub(crate) market: Market,
     keys: Vec<IdentitySecret>,
     pub(crate) height: Height,
+    epoch: Epoch,
+    losses: Losses,
     prices: u64,
     nonce: u64,
     pub(crate) disk: MemoryDisk,
@@ -77,6 +79,8 @@ impl World {
             setting,
             keys,
             height: Height(0),
+            epoch: Epoch(0),
+            losses: Losses::default(),
             prices: 0,
             nonce: 0,
             disk,
@@ -195,6 +199,36 @@ impl World {
         self.height = self.height.next();
     }
 
+    /// Where the chain is.
+    pub(crate) fn at(&self) -> At {
+        let (epoch, height) = (self.epoch, self.height);
+        At { epoch, height }
+    }
+
+    /// Where what is ordered now will stand.
+    pub(crate) fn next(&self) -> At {
+        let (epoch, height) = (self.epoch, self.height.next());
+        At { epoch, height }
+    }
+
+    /// The chain as it is, to go back to.
+    pub(crate) fn keep(&self) -> (Height, Market) {
+        let entries = self.market.entries().collect::<Vec<_>>();
+        let market = Market::restore(self.setting.facts, entries);
+        (self.height, market.unwrap())
+    }
+
+    /// Another committee goes on: after a loss, from what was kept.
+    pub(crate) fn turn(&mut self, kept: Option<(Height, Market)>) {
+        self.epoch = Epoch(self.epoch.0 + 1);
+        if let Some((last, market)) = kept {
+            let (before, epoch) = (self.losses.all().iter().copied(), self.epoch);
+            self.losses = before.chain([Loss { epoch, last }]).collect();
+            (self.height, self.market) = (last, market);
+        }
+        self.end_block();
+    }
+
     /// The venue learns the state of the chain as far as it concerns its clients.
     pub(crate) fn see(&mut self) {
         let view = self.view();
@@ -215,7 +249,8 @@ impl World {
             _ => false,
         };
         View {
-            height: self.height,
+            at: self.at(),
+            losses: self.losses.clone(),
             entries: self
                 .market
                 .entries()
@@ -282,6 +317,23 @@ impl World {
             Err(code) => Outcome::Rejected { code },
         };
         (batch.operation.id(), outcome)
+    }
+
+    /// Ada buys a lot from Bob. Gives the batches that are handed in then.
+    pub(crate) fn trade(&mut self) -> Vec<SignedOperation> {
+        self.place(BOB, -1, 2_000, Manner::Limit).unwrap();
+        self.place(ADA, 1, 2_000, Manner::Limit).unwrap();
+        self.effects().batches
+    }
+
+    /// Has the chain execute a batch of one trade, and tells the venue.
+    pub(crate) fn settle(&mut self, batch: &SignedOperation) {
+        let (id, outcome) = self.order(batch);
+        assert!(matches!(outcome, Outcome::Market { .. }), "{outcome:?}");
+        self.end_block();
+        self.venue.settle(id, self.at(), &outcome);
+        let ended = self.effects().trades;
+        assert!(matches!(ended[..], [trade] if trade.end.is_some_and(|end| end.refused.is_none())));
     }
 
     /// Kills the venue, with all that was not durable, and starts it anew.

@@ -253,6 +253,7 @@ impl Books {
         let (_, ended) = self.trades.entry(fill.trade).or_insert((lots, None));
         match fill.state {
             Stage::Matched => {}
+            Stage::Void => *ended = None,
             Stage::Certified => {
                 *ended = Some(Ended::Certified);
                 let sent = self.sent.remove(&fill.order);

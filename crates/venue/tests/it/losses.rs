@@ -1,0 +1,153 @@
+//! The market is lost, and goes on below what the venue has reported.
+
+use quorate_settlement::SignedOperation;
+use quorate_types::{Decode, Encode, RejectCode};
+use quorate_venue::State;
+use quorate_venue::limits::{BATCH_ROUNDS, BATCHES_MAX};
+use quorate_venue::message::{Channel, FillShown, Request, Stage, tell};
+
+use super::world::{ADA, BOB, ONE, World};
+
+/// A trade that is certified. Gives its batch.
+fn certified(world: &mut World) -> SignedOperation {
+    let batch = world.trade().remove(0);
+    world.settle(&batch);
+    world.see();
+    batch
+}
+
+/// What Ada gets who asks for the reports after one: their numbers, trades and stages.
+fn reports(world: &mut World, after: u64) -> Vec<(u64, u64, Stage)> {
+    let request = Request::Fills(world.id(ADA), after);
+    let answer = world.venue.answer(&request, world.now_ms).unwrap();
+    let fills: Vec<FillShown> = serde_json::from_value(answer).unwrap();
+    let fills = fills.iter();
+    fills.map(|it| (it.report, it.trade, it.state)).collect()
+}
+
+#[test]
+fn an_end_above_a_loss_is_taken_back_and_the_trade_settles_once() {
+    let mut world = World::new();
+    let held = world.held(ADA);
+    certified(&mut world);
+    let kept = world.keep();
+    let void = certified(&mut world);
+    world.crash(0);
+    world.turn(Some(kept));
+    world.see();
+
+    let effects = world.effects();
+    let told = tell(&effects);
+    let channels: Vec<_> = told.iter().map(|told| told.channel).collect();
+    assert_eq!(channels, [ADA, BOB].map(|it| Channel::Fills(world.id(it))));
+    assert!(told[0].text.contains(r#""state":"void""#), "{told:?}");
+    assert_eq!(reports(&mut world, 4), [(5, 2, Stage::Void)]);
+    assert_eq!(effects.batches, std::slice::from_ref(&void));
+
+    // Nothing that comes meanwhile takes its numbers.
+    assert!(world.trade().is_empty());
+    world.settle(&void);
+    world.see();
+    let next = world.effects().batches;
+    world.settle(&next[0]);
+    assert_eq!(world.held(ADA), held + 3);
+    // Who was away is told as well.
+    world.crash(0);
+    let later = [
+        (5, 2, Stage::Void),
+        (6, 3, Stage::Matched),
+        (7, 2, Stage::Certified),
+        (8, 3, Stage::Certified),
+    ];
+    assert_eq!(reports(&mut world, 4), later);
+
+    // The next committees know of the loss too, and nothing is taken back twice.
+    world.turn(None);
+    world.see();
+    assert!(world.effects().trades.is_empty());
+}
+
+#[test]
+fn a_batch_that_comes_too_late_after_a_loss_is_made_anew_and_may_fail() {
+    let mut world = World::new();
+    let (held, kept) = (world.held(ADA), world.keep());
+    let void = certified(&mut world);
+    world.turn(Some(kept));
+    for _ in 0..BATCH_ROUNDS + 5 {
+        world.end_block();
+    }
+    world.pass(60_000);
+    world.price(2_000 * ONE);
+    world.see();
+    let again = world.effects().batches.remove(0);
+    assert_ne!(again, void);
+    let (id, outcome) = world.order(&again);
+    world.venue.settle(id, world.next(), &outcome);
+    let end = world.effects().trades.pop().unwrap().end.unwrap();
+    assert_eq!(end.refused, Some(RejectCode::OrderExpired));
+    assert_eq!(world.held(ADA), held);
+}
+
+#[test]
+fn what_the_lost_committee_certified_counts_no_more_also_after_a_crash() {
+    let mut world = World::new();
+    let kept = world.keep();
+    let batch = world.trade().remove(0);
+    // There it has expired, which would put its trade into another batch.
+    let before = world.keep();
+    for _ in 0..BATCH_ROUNDS + 5 {
+        world.end_block();
+    }
+    let view = world.view();
+    (world.height, world.market) = before;
+    let ((id, outcome), at) = (world.order(&batch), world.next());
+    world.turn(Some(kept));
+    world.see();
+    world.effects();
+    world.crash(0);
+
+    world.venue.settle(id, at, &outcome);
+    world.venue.see(&view, world.now_ms).unwrap();
+    assert!(world.effects().records.is_empty());
+    world.settle(&batch);
+}
+
+#[test]
+fn an_end_of_the_next_committee_stands_though_it_is_heard_before_the_loss() {
+    let mut world = World::new();
+    let kept = world.keep();
+    let batch = world.trade().remove(0);
+    (0..10).for_each(|_| world.end_block());
+    let void = world.view();
+    world.turn(Some(kept));
+    world.settle(&batch);
+    // That view is higher, and does not have the batch: its numbers are used up.
+    world.crash(0);
+    world.venue.see(&void, world.now_ms).unwrap();
+    assert!(world.trade().is_empty());
+    world.see();
+    let effects = world.effects();
+    assert!(effects.trades.is_empty());
+    world.settle(&effects.batches[0]);
+}
+
+#[test]
+fn more_batches_than_may_be_under_way_are_handed_in_one_after_the_other() {
+    let mut world = World::new();
+    let (held, kept) = (world.held(ADA), world.keep());
+    let count = 2 * BATCHES_MAX + 1;
+    let void: Vec<_> = (0..count).map(|_| certified(&mut world)).collect();
+    world.turn(Some(kept));
+    world.see();
+    let state = world.venue.state();
+    assert_eq!(&State::from_bytes(&state.to_bytes()).unwrap(), state);
+    let mut handed = world.effects().batches;
+    assert_eq!(handed.len(), BATCHES_MAX);
+    for place in 0..count {
+        let (id, outcome) = world.order(&handed[place]);
+        world.venue.settle(id, world.next(), &outcome);
+        handed.extend(world.effects().batches);
+    }
+    assert_eq!(handed, void);
+    assert_eq!(world.held(ADA), held + i64::try_from(count).unwrap());
+}
