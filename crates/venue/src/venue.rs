@@ -165,7 +165,6 @@ impl Venue {
     fn begin_term(&mut self, view: &View) {
         let before = self.state.reports;
         self.record(Record::Term(view.at.epoch, view.losses.clone()));
-        self.ended = self.state.ended();
         let trades = self.state.trades.values().copied();
         let mut void: Vec<Trade> = trades.filter(|it| it.last_report() > before).collect();
         void.sort_by_key(Trade::last_report);
