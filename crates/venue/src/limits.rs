@@ -14,8 +14,10 @@ pub const PAST_FILLS_MAX: usize = 16_384;
 pub const BATCHES_MAX: usize = 32;
 /// With so many on their way, trades wait until they fill a batch.
 pub const BATCHES_SMALL: usize = 8;
-/// Rounds for which a batch may wait to be ordered, before it is made anew.
+/// Rounds for which a batch may wait to be ordered, before it is renewed.
 pub const BATCH_ROUNDS: u64 = 400;
+/// Expired forms of a batch that are remembered: after a loss one of them may be the one that is executed.
+pub const EXPIRED_MAX: u16 = 16;
 /// Milliseconds for which an order must still be good to be matched, or [`BATCH_ROUNDS`]. One that expires on its way to the chain
 /// would use up the lots of others for nothing.
 pub const ORDER_LIFE_MS: u64 = 5_000;

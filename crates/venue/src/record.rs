@@ -7,6 +7,7 @@ use quorate_types::{
     Round, encode_list, encode_option,
 };
 
+use crate::limits::EXPIRED_MAX;
 use crate::trade::At;
 
 /// Something that has happened.
@@ -29,16 +30,20 @@ pub enum Record {
     Closed(Hash32),
     /// Trades were signed as a batch for the chain.
     Batched(Batched),
+    /// A batch that had expired was signed again: the same numbers and trades, with a later last round.
+    Renewed(Batched),
     /// The chain certified what became of a batch.
     Settled {
         /// The batch's number.
         batch: u64,
+        /// The form of it that was executed.
+        operation: Hash32,
         /// Where.
         at: At,
         /// Why each of its trades was refused, if it was.
         refused: Vec<Option<RejectCode>>,
     },
-    /// A batch will never be executed: its trades go into another one.
+    /// A batch has expired, and the chain will not come to its numbers: its trades go into another one.
     Returned(u64),
     /// The committee of a later epoch was heard of. Batches whose ends are void by these losses are under way again.
     Term(Epoch, Losses),
@@ -53,6 +58,8 @@ pub struct Batched {
     pub sequence: u64,
     /// The last round at which it can be executed.
     pub valid_until: Round,
+    /// Those that it had before it was renewed, the newest last.
+    pub expired: Vec<Round>,
     /// The trades, in the order of the batch's fills.
     pub trades: Vec<u64>,
     /// The operation's id.
@@ -66,6 +73,7 @@ impl Encode for Batched {
         self.batch.encode(out);
         self.sequence.encode(out);
         self.valid_until.encode(out);
+        encode_list(&self.expired, out);
         encode_list(&self.trades, out);
         self.operation.encode(out);
         self.signature.encode(out);
@@ -78,6 +86,7 @@ impl Decode for Batched {
             batch: Decode::decode(reader)?,
             sequence: Decode::decode(reader)?,
             valid_until: Decode::decode(reader)?,
+            expired: reader.list("expired forms of a batch", EXPIRED_MAX.into())?,
             trades: reader.list("trades of a batch", quorate_settlement::limits::FILLS_MAX)?,
             operation: Decode::decode(reader)?,
             signature: Decode::decode(reader)?,
@@ -127,9 +136,15 @@ impl Encode for Record {
                 out.push(4);
                 batched.encode(out);
             }
-            Self::Settled { batch, at, refused } => {
+            Self::Settled {
+                batch,
+                operation,
+                at,
+                refused,
+            } => {
                 out.push(5);
                 batch.encode(out);
+                operation.encode(out);
                 at.encode(out);
                 let codes: Vec<Code> = refused.iter().copied().map(Code).collect();
                 encode_list(&codes, out);
@@ -142,6 +157,10 @@ impl Encode for Record {
                 out.push(7);
                 epoch.encode(out);
                 losses.encode(out);
+            }
+            Self::Renewed(batched) => {
+                out.push(8);
+                batched.encode(out);
             }
         }
     }
@@ -160,17 +179,20 @@ impl Decode for Record {
             3 => Self::Closed(Decode::decode(reader)?),
             4 => Self::Batched(Decode::decode(reader)?),
             5 => {
-                let (batch, at) = (Decode::decode(reader)?, Decode::decode(reader)?);
+                let (batch, operation) = (Decode::decode(reader)?, Decode::decode(reader)?);
+                let at = Decode::decode(reader)?;
                 let most = quorate_settlement::limits::FILLS_MAX;
                 let codes: Vec<Code> = reader.list("codes of a batch", most)?;
                 Self::Settled {
                     batch,
+                    operation,
                     at,
                     refused: codes.into_iter().map(|code| code.0).collect(),
                 }
             }
             6 => Self::Returned(Decode::decode(reader)?),
             7 => Self::Term(Decode::decode(reader)?, Decode::decode(reader)?),
+            8 => Self::Renewed(Decode::decode(reader)?),
             found => {
                 return Err(CodecError::Variant {
                     value: "record of a venue",

@@ -116,14 +116,15 @@ impl State {
         self.clients.contains_key(account)
     }
 
-    /// Whose orders rest, and whose trades are under way.
+    /// Whose orders rest, and whose trades are under way, or would be again after a loss.
     #[must_use]
     pub fn accounts(&self) -> BTreeSet<AccountId> {
         let resting = self
             .orders
             .values()
             .map(|resting| resting.signed.order.account);
-        let fills = self.due.values().map(|due| &due.fill);
+        let past = self.past.iter().flat_map(|past| &past.fills);
+        let fills = self.due.values().map(|due| &due.fill).chain(past);
         let due = fills.flat_map(|fill| [fill.buy.order.account, fill.sell.order.account]);
         resting.chain(due).collect()
     }
@@ -157,7 +158,17 @@ impl State {
                 self.batches.insert(batched.batch, batched.clone());
                 Ok(())
             }
-            Record::Settled { batch, at, refused } => self.settle(*batch, *at, refused),
+            Record::Renewed(batched) => {
+                self.take_batch(batched.batch)?;
+                self.batches.insert(batched.batch, batched.clone());
+                Ok(())
+            }
+            Record::Settled {
+                batch,
+                operation,
+                at,
+                refused,
+            } => self.settle(*batch, *operation, *at, refused),
             Record::Returned(batch) => {
                 let batched = self.take_batch(*batch)?;
                 self.loose.extend(batched.trades);
@@ -278,6 +289,7 @@ impl State {
     fn settle(
         &mut self,
         batch: u64,
+        operation: Hash32,
         at: At,
         refused: &[Option<RejectCode>],
     ) -> Result<(), Contradiction> {
@@ -289,7 +301,7 @@ impl State {
             self.trades.get_mut(trade).ok_or(missing)?.end = Some(End {
                 report: self.reports,
                 height: at.height,
-                operation: batched.operation,
+                operation,
                 refused: *refused,
             });
             let due = self.due.get_mut(trade).ok_or(missing)?;
@@ -328,8 +340,7 @@ impl State {
         self.losses.void_above(at.epoch, at.height).is_some()
     }
 
-    /// Has a batch under way again. It is signed, and anybody who has it may have it executed: so its trades go into no other one
-    /// before its last round has passed.
+    /// Has a batch under way again. It is signed, and anybody who has it may have it executed: so it keeps its numbers.
     fn revive(&mut self, past: Past) -> Result<(), Contradiction> {
         for (number, fill) in past.batched.trades.iter().zip(past.fills) {
             let trade = self.trades.get_mut(number);

@@ -156,7 +156,7 @@ impl Venue {
             self.seen = Some((view.at, now_ms.min(copy.clock().now_ms)));
         }
         self.copy = Some(copy);
-        self.give_up(view.at, numbers);
+        self.follow(view.at, numbers);
         self.close_overdue();
         Ok(())
     }

@@ -75,6 +75,7 @@ impl Desk {
             batch,
             sequence: batch,
             valid_until: quorate_types::Round(0),
+            expired: Vec::new(),
             trades,
             operation: Hash32::ZERO,
             signature: IdentitySignature([0; 64]),
@@ -154,8 +155,13 @@ fn many_trades_make_no_state_that_cannot_be_read() {
         batch += 1;
         desk.batch(batch, BATCH);
         let refused = vec![Some(quorate_types::RejectCode::NoPrice); BATCH];
-        let at = At::default();
-        desk.step(&[Record::Settled { batch, at, refused }]);
+        let (operation, at) = (Hash32::ZERO, At::default());
+        desk.step(&[Record::Settled {
+            batch,
+            operation,
+            at,
+            refused,
+        }]);
         assert!(
             desk.state.trades[&first].end.is_some(),
             "it can be reported"
@@ -167,7 +173,12 @@ fn many_trades_make_no_state_that_cannot_be_read() {
     desk.assert_opens_again();
 
     let (batch, at, refused) = (0, At::default(), vec![None; BATCH]);
-    desk.step(&[Record::Settled { batch, at, refused }]);
+    desk.step(&[Record::Settled {
+        batch,
+        operation: Hash32::ZERO,
+        at,
+        refused,
+    }]);
     assert_eq!(desk.state.trades.len(), PAST_FILLS_MAX);
     assert!(desk.state.trades[&1].end.is_some(), "a late end too");
 }

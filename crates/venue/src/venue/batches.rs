@@ -1,7 +1,9 @@
 //! Batches: how trades reach the chain, once each.
 //!
-//! A batch has a number in a lane of the venue's account, so that it is executed once at most, however often it is handed in. Its
-//! trades go into another batch only if it is certain that it never will be: its last round has passed, and its number is free.
+//! A batch has a number in a lane of the venue's account, so that it is executed once at most, however often it is handed in. One that
+//! expires is renewed with the same numbers and trades: a lost market goes back to rounds at which the expired form is good again, and
+//! then it must not matter which is executed. Trades go into another batch only if theirs has expired and has numbers that the chain
+//! will not come to.
 
 use quorate_settlement::{
     Body, Fill, Operation, SignedOperation, Signer, fills_of, limits::FILLS_MAX,
@@ -9,7 +11,7 @@ use quorate_settlement::{
 use quorate_types::{DomainTag, Hash32, IdentitySignature, Outcome, RejectCode, Round};
 
 use super::Venue;
-use crate::limits::{BATCH_LANE, BATCH_ROUNDS, BATCHES_MAX, BATCHES_SMALL, RESEND_MS};
+use crate::limits::{BATCH_LANE, BATCH_ROUNDS, BATCHES_MAX, BATCHES_SMALL, EXPIRED_MAX, RESEND_MS};
 use crate::record::{Batched, Record};
 use crate::trade::At;
 
@@ -25,7 +27,10 @@ impl Venue {
             return;
         }
         let mut batches = self.state.batches.values();
-        let batch = batches.find(|batch| batch.operation == operation);
+        let batch = batches.find(|batch| {
+            batch.operation == operation
+                || self.expired(batch).any(|form| form.operation == operation)
+        });
         let Some((number, count)) = batch.map(|batch| (batch.batch, batch.trades.len())) else {
             return;
         };
@@ -38,10 +43,16 @@ impl Venue {
             // It came too early, or in a block of junk. It is handed in again, and may be executed yet.
             Outcome::Rejected { .. } | Outcome::Applied { .. } => return,
         };
-        self.end_batch(number, at, refused);
+        self.end_batch(number, operation, at, refused);
     }
 
-    fn end_batch(&mut self, number: u64, at: At, refused: Vec<Option<RejectCode>>) {
+    fn end_batch(
+        &mut self,
+        number: u64,
+        operation: Hash32,
+        at: At,
+        refused: Vec<Option<RejectCode>>,
+    ) {
         let Some(batch) = self.state.batches.get(&number) else {
             return;
         };
@@ -50,6 +61,7 @@ impl Venue {
         self.sent.remove(&number);
         self.record(Record::Settled {
             batch: number,
+            operation,
             at,
             refused,
         });
@@ -59,22 +71,46 @@ impl Venue {
         self.effects.trades.extend(ended.copied());
     }
 
-    /// Takes batches back that will never be executed, as a view shows `at` which these `numbers` come next, and goes on with
-    /// those numbers once no batch waits.
-    pub(super) fn give_up(&mut self, at: At, numbers: (u64, u64)) {
+    /// Sees to batches that have expired, as a view shows `at` which these `numbers` come next, and goes on with those numbers once no
+    /// batch waits.
+    pub(super) fn follow(&mut self, at: At, numbers: (u64, u64)) {
         let round = self.round();
-        let waiting = self.state.batches.range(numbers.1..);
-        let late = waiting.filter(|(_, batch)| batch.valid_until < round);
-        let late: Vec<u64> = late.map(|(number, _)| *number).collect();
-        for batch in late {
-            self.next = None;
-            self.sent.remove(&batch);
-            self.record(Record::Returned(batch));
+        let waiting = self
+            .state
+            .batches
+            .range(numbers.1..)
+            .map(|(_, batch)| batch);
+        let late = waiting
+            .zip(0..)
+            .filter(|(batch, _)| batch.valid_until < round);
+        let late: Vec<(Batched, u64)> = late.map(|(batch, place)| (batch.clone(), place)).collect();
+        for (batch, place) in late {
+            if (batch.sequence, batch.batch) == (numbers.0 + place, numbers.1 + place) {
+                if usize::try_from(place).is_ok_and(|place| place < BATCHES_MAX) {
+                    self.renew(batch);
+                }
+            } else if at >= self.ended {
+                // In an older view the gap may be a batch that has ended since.
+                self.next = None;
+                self.sent.remove(&batch.batch);
+                self.record(Record::Returned(batch.batch));
+            }
         }
         self.executed = numbers.1;
         if self.waiting() == 0 && at >= self.ended {
             self.next = Some(numbers);
         }
+    }
+
+    fn renew(&mut self, mut batch: Batched) {
+        // Those behind it were refused for want of it.
+        self.sent.split_off(&batch.batch);
+        if batch.expired.len() >= EXPIRED_MAX.into() {
+            batch.expired.remove(0);
+        }
+        batch.expired.push(batch.valid_until);
+        batch.valid_until = self.round().forward(BATCH_ROUNDS);
+        self.record(Record::Renewed(self.sign(batch)));
     }
 
     /// How many batches are not executed yet. Of the others the receipt may never come, and they must hold up none.
@@ -107,17 +143,15 @@ impl Venue {
             && (self.waiting() < BATCHES_SMALL || self.state.loose.len() >= most)
         {
             let trades: Vec<u64> = self.state.loose.iter().take(most).copied().collect();
-            let mut batched = Batched {
+            let batched = self.sign(Batched {
                 batch,
                 sequence,
                 valid_until: self.round().forward(BATCH_ROUNDS),
+                expired: Vec::new(),
                 trades,
                 operation: Hash32::ZERO,
                 signature: IdentitySignature([0; 64]),
-            };
-            batched.operation = self.operation(&batched).id();
-            let tag = DomainTag::SettlementSignature;
-            batched.signature = self.key.sign(tag, &batched.operation.0);
+            });
             self.record(Record::Batched(batched));
             self.next = Some((sequence + 1, batch + 1));
         }
@@ -126,12 +160,35 @@ impl Venue {
             let sent = self.sent.get(number);
             if sent.is_none_or(|sent| now_ms.saturating_sub(*sent) >= RESEND_MS) {
                 self.sent.insert(*number, now_ms);
-                self.effects.batches.push(SignedOperation {
-                    operation: self.operation(batch),
-                    signatures: vec![batch.signature],
-                });
+                let mut forms = vec![batch.clone()];
+                // It is executed, and no receipt has come: that may be another form's.
+                forms.extend(self.expired(batch).filter(|_| *number < self.executed));
+                for form in forms {
+                    self.effects.batches.push(SignedOperation {
+                        operation: self.operation(&form),
+                        signatures: vec![form.signature],
+                    });
+                }
             }
         }
+    }
+
+    /// The same with the id and the signature that follow from the rest.
+    fn sign(&self, mut batched: Batched) -> Batched {
+        batched.operation = self.operation(&batched).id();
+        let tag = DomainTag::SettlementSignature;
+        batched.signature = self.key.sign(tag, &batched.operation.0);
+        batched
+    }
+
+    /// The forms that a batch had before it was renewed.
+    fn expired(&self, batch: &Batched) -> impl Iterator<Item = Batched> {
+        batch.expired.iter().map(|&valid_until| {
+            self.sign(Batched {
+                valid_until,
+                ..batch.clone()
+            })
+        })
     }
 
     /// The operation that a batch is.

@@ -1,6 +1,8 @@
 //! Validators lag, lie and forget.
 
 use quorate_types::{Outcome, RejectCode};
+use quorate_venue::Record;
+use quorate_venue::limits::BATCH_ROUNDS;
 
 use super::world::World;
 
@@ -51,7 +53,7 @@ fn batches_whose_receipts_are_gone_hold_up_no_others() {
         world.see();
     }
     assert_eq!(world.venue.unheard(), 0);
-    // One more is lost on the way, and taken back.
+    // One more is lost on the way, and renewed.
     assert_eq!(world.trade().len(), 1);
     for _ in 0..500 {
         world.end_block();
@@ -60,4 +62,24 @@ fn batches_whose_receipts_are_gone_hold_up_no_others() {
     assert_eq!(world.venue.unheard(), 10);
     let again = world.effects().batches;
     world.settle(&again[0]);
+}
+
+#[test]
+fn a_batch_keeps_its_numbers_though_a_view_lacks_the_one_before_it() {
+    let mut world = World::new();
+    let first = world.trade().remove(0);
+    (0..10).for_each(|_| world.end_block());
+    world.see();
+    world.trade();
+    (0..BATCH_ROUNDS - 5).for_each(|_| world.end_block());
+    world.see();
+    let renewed = world.effects().batches.remove(0);
+    assert_ne!(renewed, first);
+    (0..10).for_each(|_| world.end_block());
+    let old = world.view();
+    world.settle(&renewed);
+    world.venue.see(&old, world.now_ms).unwrap();
+    world.see();
+    let records = world.effects().records;
+    assert!(matches!(records[..], [Record::Renewed(_)]), "{records:?}");
 }

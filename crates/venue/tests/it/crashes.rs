@@ -6,6 +6,7 @@ use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_settlement::SignedOperation;
 use quorate_types::{Decode, Encode, Hash32, Height, Outcome};
+use quorate_venue::limits::BATCH_ROUNDS;
 use quorate_venue::{At, Manner, State, Trade};
 
 use super::world::{ADA, BOB, World};
@@ -34,8 +35,8 @@ impl Heard {
 struct Pool {
     batches: Vec<SignedOperation>,
     receipts: Vec<(Hash32, At, Outcome)>,
-    /// All that were ordered.
-    ordered: Vec<SignedOperation>,
+    /// All that the venue has handed in.
+    signed: Vec<SignedOperation>,
     /// Receipts above a loss: validators of the lost committee still hand them out.
     void: Vec<(Hash32, At, Outcome)>,
 }
@@ -45,9 +46,7 @@ impl Pool {
     fn lose(&mut self, last: Height) {
         let receipts = std::mem::take(&mut self.receipts).into_iter();
         (self.receipts, self.void) = receipts.partition(|(_, at, _)| at.height <= last);
-        let is_void = |id| self.void.iter().any(|(other, ..)| *other == id);
-        let again = self.ordered.iter().filter(|it| is_void(it.operation.id()));
-        self.batches.extend(again.cloned());
+        self.batches.append(&mut self.signed);
     }
 }
 
@@ -62,6 +61,9 @@ fn run(seed: u64) -> [usize; 3] {
     for step in 0..400 {
         if step == 20 && seed % 2 == 1 {
             kept = Some(world.keep());
+        }
+        if step == 60 && kept.is_some() {
+            (0..BATCH_ROUNDS).for_each(|_| world.end_block());
         }
         if let Some(kept) = kept.take_if(|_| step == 150) {
             pool.lose(kept.0);
@@ -86,6 +88,11 @@ fn run(seed: u64) -> [usize; 3] {
         if is_calm || below(10) > 0 {
             let effects = world.effects();
             heard.hear(&effects.trades);
+            for batch in &effects.batches {
+                if !pool.signed.contains(batch) {
+                    pool.signed.push(batch.clone());
+                }
+            }
             let lost = !is_calm && below(3) == 0;
             pool.batches
                 .extend(effects.batches.into_iter().filter(|_| !lost));
@@ -95,7 +102,6 @@ fn run(seed: u64) -> [usize; 3] {
             let place = usize::try_from(below(pool.batches.len().try_into().unwrap())).unwrap();
             let batch = pool.batches.swap_remove(place);
             let (id, outcome) = world.order(&batch);
-            pool.ordered.push(batch.clone());
             if below(4) == 0 {
                 pool.batches.push(batch);
             }

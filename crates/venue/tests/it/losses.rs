@@ -1,7 +1,7 @@
 //! The market is lost, and goes on below what the venue has reported.
 
 use quorate_settlement::SignedOperation;
-use quorate_types::{Decode, Encode, RejectCode};
+use quorate_types::{Decode, Encode, Outcome, RejectCode};
 use quorate_venue::State;
 use quorate_venue::limits::{BATCH_ROUNDS, BATCHES_MAX};
 use quorate_venue::message::{Channel, FillShown, Request, Stage, tell};
@@ -33,6 +33,8 @@ fn an_end_above_a_loss_is_taken_back_and_the_trade_settles_once() {
     let kept = world.keep();
     let void = certified(&mut world);
     world.crash(0);
+    let watched = world.venue.state().accounts();
+    assert_eq!(watched, [ADA, BOB].map(|it| world.id(it)).into());
     world.turn(Some(kept));
     world.see();
 
@@ -68,7 +70,7 @@ fn an_end_above_a_loss_is_taken_back_and_the_trade_settles_once() {
 }
 
 #[test]
-fn a_batch_that_comes_too_late_after_a_loss_is_made_anew_and_may_fail() {
+fn a_batch_that_comes_too_late_after_a_loss_is_renewed_and_may_fail() {
     let mut world = World::new();
     let (held, kept) = (world.held(ADA), world.keep());
     let void = certified(&mut world);
@@ -89,11 +91,54 @@ fn a_batch_that_comes_too_late_after_a_loss_is_made_anew_and_may_fail() {
 }
 
 #[test]
+fn a_batch_that_had_expired_among_the_lost_heights_settles_its_trades_once() {
+    let mut world = World::new();
+    let (held, kept) = (world.held(ADA), world.keep());
+    let first = [world.trade().remove(0), world.trade().remove(0)];
+    (0..BATCH_ROUNDS + 5).for_each(|_| world.end_block());
+    world.see();
+    let renewed = world.effects().batches;
+    renewed.iter().for_each(|batch| world.settle(batch));
+
+    // Somebody has kept them all, and has the chain take what it will.
+    world.turn(Some(kept));
+    let receipts = [&renewed[0], &first[0], &first[1], &renewed[1]].map(|it| world.order(it));
+    assert_eq!(world.held(ADA), held + 2);
+    world.end_block();
+    world.see();
+    for asked in world.effects().batches {
+        let receipt = receipts.iter().find(|(id, _)| *id == asked.operation.id());
+        let (id, outcome) = receipt.unwrap();
+        world.venue.settle(*id, world.at(), outcome);
+    }
+    let ends = world.effects().trades.into_iter();
+    let ends: Vec<_> = ends.map(|trade| trade.end.unwrap().operation).collect();
+    assert_eq!(ends, [&renewed[0], &first[1]].map(|it| it.operation.id()));
+}
+
+#[test]
+fn trades_behind_a_batch_that_is_forgotten_get_other_numbers() {
+    let mut world = World::new();
+    let (held, kept) = (world.held(ADA), world.keep());
+    certified(&mut world);
+    world.lose_journal();
+    world.see();
+    let stranded = certified(&mut world);
+    world.turn(Some(kept));
+    assert!(matches!(world.order(&stranded).1, Outcome::Rejected { .. }));
+    (0..BATCH_ROUNDS + 5).for_each(|_| world.end_block());
+    world.see();
+    let again = world.effects().batches;
+    world.settle(&again[0]);
+    assert_eq!(world.held(ADA), held + 1);
+}
+
+#[test]
 fn what_the_lost_committee_certified_counts_no_more_also_after_a_crash() {
     let mut world = World::new();
     let kept = world.keep();
     let batch = world.trade().remove(0);
-    // There it has expired, which would put its trade into another batch.
+    // There it has expired.
     let before = world.keep();
     for _ in 0..BATCH_ROUNDS + 5 {
         world.end_block();

@@ -345,6 +345,12 @@ impl World {
         self.journal = journal;
     }
 
+    /// Starts the venue anew on an empty disk.
+    pub(crate) fn lose_journal(&mut self) {
+        self.disk = MemoryDisk::new();
+        self.crash(0);
+    }
+
     /// Lots that an account holds on the chain.
     pub(crate) fn held(&self, who: usize) -> i64 {
         self.market
