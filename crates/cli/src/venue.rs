@@ -29,7 +29,7 @@ use quorate_types::{AccountId, Blake3, DomainTag, Encode, Genesis, RulesNumber};
 use quorate_venue::{Journal, JournalError, State, Venue};
 use serde::Serialize;
 use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, broadcast, mpsc, oneshot};
+use tokio::sync::{Semaphore, broadcast, mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tracing::{info, warn};
 
@@ -120,6 +120,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         .spawn(move || ended.send(work.work(inputs)))
         .context("cannot start a thread")?;
     let mut tasks = JoinSet::new();
+    let losses = watch::Sender::default();
     let courier = Courier {
         endpoints: Endpoints::new(config.endpoints.clone(), STALL),
         trust: trust.clone(),
@@ -128,6 +129,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         wanted: watched.wanted.clone(),
         under_way: BTreeMap::new(),
         token: None,
+        losses: losses.subscribe(),
     };
     tasks.spawn(courier.run());
     let lookout = Lookout {
@@ -137,7 +139,8 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         venue: account,
         watched,
         desk,
-        losses: None,
+        losses,
+        proved: None,
     };
     tasks.spawn(lookout.run(epoch));
     tasks.spawn(listen_to_clients(listener, house));

@@ -15,9 +15,9 @@ use quorate_rpc::submit::v1::BatchSubmitTransactionsRequest;
 use quorate_rpc::submit::v1::submit_result::Result as Verdict;
 use quorate_rpc::types::v1::market_event::Event;
 use quorate_settlement::SignedOperation;
-use quorate_types::{Encode, Hash32, Outcome, TransactionId};
+use quorate_types::{Encode, Hash32, Losses, Outcome, TransactionId};
 use quorate_venue::At;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval};
 use tonic::Streaming;
@@ -44,6 +44,8 @@ pub(super) struct Courier {
     pub(super) under_way: BTreeMap<Hash32, Instant>,
     /// Where events go on.
     pub(super) token: Option<bytes::Bytes>,
+    /// The market's losses, as far as they are proved.
+    pub(super) losses: watch::Receiver<Losses>,
 }
 
 impl Courier {
@@ -80,8 +82,7 @@ impl Courier {
                 Some(answer) = asked.join_next() => {
                     let (id, outcome) = answer.context("a task panicked")?;
                     open.remove(&id);
-                    self.endpoints.note(matches!(outcome, Ok(Some(_))), RECEIPT)?;
-                    self.take(id, outcome).await;
+                    self.take(id, outcome).await?;
                     Vec::new()
                 }
                 _ = poll.tick() => {
@@ -178,8 +179,22 @@ impl Courier {
         Ok(())
     }
 
-    /// Brings the venue what became of a batch, if that is certified.
-    async fn take(&mut self, id: Hash32, outcome: Result<Option<(At, Outcome)>, Failure>) {
+    /// Brings the venue what became of a batch, if that is certified. Fails once the validator has shown nothing of use for long.
+    async fn take(
+        &mut self,
+        id: Hash32,
+        outcome: Result<Option<(At, Outcome)>, Failure>,
+    ) -> Result<(), Failure> {
+        // A member of a lost committee may go on showing what never happened.
+        let counts = |(at, _): &(At, _)| {
+            self.losses
+                .borrow()
+                .void_above(at.epoch, at.height)
+                .is_none()
+        };
+        let outcome = outcome.map(|known| known.filter(counts));
+        self.endpoints
+            .note(matches!(outcome, Ok(Some(_))), RECEIPT)?;
         match outcome {
             Ok(Some((at, outcome))) => {
                 self.under_way.remove(&id);
@@ -194,6 +209,7 @@ impl Courier {
                 self.under_way.insert(id, Instant::now() + POLL);
             }
         }
+        Ok(())
     }
 }
 
@@ -220,4 +236,36 @@ async fn ask(client: &Client, trust: &Trust, id: Hash32) -> Result<Option<(At, O
         debug!(batch = %id, height = at.height.0, code = code.name(), "rejected");
     }
     Ok(Some((at, receipt.outcome)))
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_types::{ChainId, Epoch, Height, Loss, RejectCode, ShardId, ThresholdKey};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_validator_that_shows_void_receipts_is_left() {
+        let (epoch, last) = (Epoch(2), Height(10));
+        let (desk, mut inputs) = mpsc::channel(2);
+        let (chain, shard) = (ChainId([1; 32]), ShardId(1));
+        let key = ThresholdKey(quorate_crypto::bls::G2::generator().to_bytes());
+        let mut courier = Courier {
+            endpoints: Endpoints::new(vec!["first".into()], STALL),
+            trust: Arc::new(Trust::new(chain, shard, epoch, key, String::new()).unwrap()),
+            batches: mpsc::channel(1).1,
+            desk,
+            wanted: Arc::default(),
+            under_way: BTreeMap::new(),
+            token: None,
+            losses: watch::channel(Losses::from_iter([Loss { epoch, last }])).1,
+        };
+        for (epoch, counts) in [(epoch, true), (Epoch(1), false)] {
+            tokio::time::advance(STALL).await;
+            let (height, code) = (last.next(), RejectCode::NoPrice);
+            let receipt = (At { epoch, height }, Outcome::Rejected { code });
+            let taken = courier.take(Hash32::ZERO, Ok(Some(receipt))).await;
+            assert_eq!([taken.is_ok(), inputs.try_recv().is_ok()], [counts; 2]);
+        }
+    }
 }

@@ -65,7 +65,7 @@ impl Endpoints {
         if let Some(client) = &self.client {
             return Ok(client.clone());
         }
-        let client = Client::connect(self.name()).await?;
+        let client = Client::connect_by(self.name(), "`endpoints` of venue.toml").await?;
         self.client = Some(client.clone());
         Ok(client)
     }

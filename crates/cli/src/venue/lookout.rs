@@ -19,7 +19,7 @@ use quorate_types::{
 };
 use quorate_venue::limits::VIEW_LIFE_MS;
 use quorate_venue::{At, View};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
 use super::desk::Input;
@@ -44,8 +44,10 @@ pub(super) struct Lookout {
     pub(super) venue: AccountId,
     pub(super) watched: Watched,
     pub(super) desk: mpsc::Sender<Input>,
-    /// The market's losses, and the epoch up to which they are proved.
-    pub(super) losses: Option<(Epoch, Losses)>,
+    /// The market's losses, which the courier must know too.
+    pub(super) losses: watch::Sender<Losses>,
+    /// The epoch up to which they are proved.
+    pub(super) proved: Option<Epoch>,
 }
 
 impl Lookout {
@@ -95,14 +97,15 @@ impl Lookout {
 
     /// The losses up to an epoch: they change with the committee alone.
     async fn losses(&mut self, client: &Client, epoch: Epoch) -> Result<Losses, Failure> {
-        if let Some((_, losses)) = self.losses.as_ref().filter(|(of, _)| *of == epoch) {
-            return Ok(losses.clone());
+        if self.proved == Some(epoch) {
+            return Ok(self.losses.borrow().clone());
         }
         let (proved, losses) = epoch::losses(client, &self.trust).await?;
         if proved != epoch {
             return Err(client.incomplete("losses of the epoch of its newest height"));
         }
-        self.losses = Some((proved, losses.clone()));
+        self.proved = Some(epoch);
+        self.losses.send_replace(losses.clone());
         Ok(losses)
     }
 
