@@ -64,8 +64,9 @@ class Maker:
         account = venue.signer.account
         tick = next(Decimal(of["tick"]) for of in venue.call("instruments") if of["instrument"] == INSTRUMENT)
         venue.call("subscribe", channels=[f"ticker.{INSTRUMENT}", f"fills.{account}"])
-        for fill in venue.call("fills", account=account, after=self.report):  # while nobody listened
-            self.hear(fill)
+        while fills := venue.call("fills", account=account, after=self.report):  # while nobody listened
+            for fill in fills:
+                self.hear(fill)
         self.mark = mark = Decimal(0)
         while True:
             channel, data = venue.next()
@@ -90,7 +91,9 @@ class Maker:
 
     def hear(self, fill: dict) -> None:
         """The venue has matched a trade, or the chain has settled it; or that is void, because the market was lost."""
-        self.report = max(self.report, fill["report"])
+        if fill["report"] <= self.report:
+            return
+        self.report = fill["report"]
         if fill["state"] == "certified":
             self.settled[fill["trade"]] = fill["lots"] if fill["side"] == "buy" else -fill["lots"]
         elif fill["state"] == "void":
