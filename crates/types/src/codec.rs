@@ -74,6 +74,11 @@ impl fmt::Display for Unknown {
                 f,
                 "and this program knows no later one than {known}: use a newer program"
             )
+        } else if (1..known).contains(&found) {
+            write!(
+                f,
+                "and this program writes version {known}: it is from an earlier one whose format is no longer read, or damaged"
+            )
         } else {
             write!(
                 f,

@@ -18,6 +18,7 @@ fn what_is_no_proof_is_named_for_what_it_is() {
         (&b""[..], "is empty"),
         (&sample()[..50], "is cut off at byte 50"),
         (&certificate, "`quorate certificate verify` checks it"),
+        (&[&[2][..], &sample()[1..]].concat(), "from an earlier one"),
         (b"hello", "it is something else"),
     ] {
         std::fs::write(desk.path("given.proof"), content).unwrap();
