@@ -29,10 +29,10 @@ pub fn run(args: DevnetArgs, json: bool) -> Run {
 
 async fn carry_out(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     client::be_lenient();
-    if args.is_network() {
-        Box::pin(shards::run(args, json)).await
-    } else if args.venue {
+    if args.venue {
         Box::pin(venue::run(&args, json)).await
+    } else if args.is_network() {
+        Box::pin(shards::run(args, json)).await
     } else if args.market {
         Box::pin(market::run(&args, json)).await
     } else {

@@ -100,7 +100,10 @@ impl Plan {
             transfer_fee: self.transfer_fee,
             account_fee: 0,
             fee_asset,
-            market: self.market.clone(),
+            market: self
+                .market
+                .clone()
+                .filter(|_| self.execution == Execution::Market),
             assets,
             allocations: accounts.iter().map(fund).collect(),
             beacon: None,

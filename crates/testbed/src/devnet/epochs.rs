@@ -24,6 +24,8 @@ use crate::process::Committee;
 
 /// How long a step may take before what went wrong last is the devnet's failure.
 const PATIENCE: Duration = Duration::from_secs(180);
+/// For how many seconds no committee may have begun to change, before it is believed that none will: members hear of a draw sooner.
+pub(super) const SETTLED: u32 = 5;
 
 /// What the operators of a devnet do, one step after another.
 pub(super) struct Epochs {
@@ -184,17 +186,21 @@ async fn recorded(
 /// Whether no shard's committee is changing, while the beacon stands still.
 pub(super) async fn are_settled(endpoints: &BTreeMap<ShardId, Vec<String>>) -> bool {
     for endpoint in endpoints.values().filter_map(|all| all.first()) {
-        let Ok(client) = Client::connect(endpoint).await else {
-            return false;
-        };
-        let Ok(change) = progress(&client).await else {
-            return false;
-        };
-        let ceremony = change.as_ref().and_then(|change| change.ceremony.as_ref());
-        let is_ready = ceremony.is_some_and(Ceremony::awaits_record);
-        if !is_ready && change.as_ref().and_then(waits).is_some() {
+        if !is_settled(endpoint).await {
             return false;
         }
     }
     true
+}
+
+/// The same of one validator's committee.
+pub(super) async fn is_settled(endpoint: &str) -> bool {
+    let Ok(client) = Client::connect(endpoint).await else {
+        return false;
+    };
+    let Ok(change) = progress(&client).await else {
+        return false;
+    };
+    let ceremony = change.as_ref().and_then(|change| change.ceremony.as_ref());
+    ceremony.is_some_and(Ceremony::awaits_record) || change.as_ref().and_then(waits).is_none()
 }

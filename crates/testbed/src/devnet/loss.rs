@@ -7,6 +7,7 @@ use anyhow::{Context, anyhow};
 use quorate_console::beacon::BeaconState;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
+use quorate_rpc::beacon::v1::BeaconShard;
 use quorate_types::{Network as Shards, ShardId};
 
 use crate::layout::{Network, ValidatorFiles};
@@ -66,6 +67,34 @@ impl Loss {
         Err(Failure::new(Kind::NothingCommitted, error))
     }
 
+    /// The epoch of the shard's committee, once the beacon would miss it.
+    pub(super) async fn anchored(&self) -> Result<Option<u64>, Failure> {
+        let Some(state) = self.ask().await else {
+            return Ok(None);
+        };
+        let known = self.known(&state)?;
+        let is_anchored = state.record.record().epoch.0 > 0 && known.anchored_height.is_some();
+        Ok((is_anchored && known.stopped.is_none()).then(|| known.epoch()))
+    }
+
+    /// Loses all validators but the first of the committee of an epoch. Gives what there is to tell.
+    pub(super) async fn lose(
+        &mut self,
+        committee: &mut Committee,
+        epoch: u64,
+    ) -> Result<String, Failure> {
+        self.step = Step::Lost { epoch };
+        for (position, files) in self.files.iter().enumerate().skip(1) {
+            committee.kill(position).await?;
+            forget(&files.directory)?;
+            committee.set_up_again(position, files)?;
+        }
+        let (shard, lost, all) = (self.shard, self.files.len() - 1, self.files.len());
+        Ok(format!(
+            "shard {shard}: {lost} of {all} validators are lost for good, with their keys"
+        ))
+    }
+
     /// Takes the next step if it is time. Gives what there is to tell.
     pub(super) async fn step(
         &mut self,
@@ -82,32 +111,18 @@ impl Loss {
                 "shard {shard}: all {count} validators answer"
             )));
         }
-        // Its validator may just be going over to the next committee.
-        let Ok(client) = Client::connect(&self.endpoint).await else {
-            return Ok(None);
-        };
-        let Ok(state) = BeaconState::ask(&client, &self.network).await else {
+        if let Step::Whole = self.step {
+            return match self.anchored().await? {
+                Some(epoch) => self.lose(committee, epoch).await.map(Some),
+                None => Ok(None),
+            };
+        }
+        let Some(state) = self.ask().await else {
             return Ok(None);
         };
         let newest = state.record.record().epoch.0;
-        let mut shards = state.told.shards.iter();
-        let known = shards.find(|known| known.shard == shard.0);
-        let known = known.context("the beacon has this shard")?;
+        let known = self.known(&state)?;
         let told = match (self.step, &known.stopped) {
-            (Step::Whole, None) if newest > 0 && known.anchored_height.is_some() => {
-                self.step = Step::Lost {
-                    epoch: known.epoch(),
-                };
-                let (lost, all) = (self.files.len() - 1, self.files.len());
-                for (position, files) in self.files.iter().enumerate().skip(1) {
-                    committee.kill(position).await?;
-                    forget(&files.directory)?;
-                    committee.set_up_again(position, files)?;
-                }
-                format!(
-                    "shard {shard}: {lost} of {all} validators are lost for good, with their keys"
-                )
-            }
             (Step::Lost { epoch }, Some(_)) => {
                 self.step = Step::Stopped { epoch };
                 format!(
@@ -133,6 +148,18 @@ impl Loss {
             _ => return Ok(None),
         };
         Ok(Some(told))
+    }
+
+    /// What the beacon knows, unless its validator is just going over to the next committee.
+    async fn ask(&self) -> Option<BeaconState> {
+        let client = Client::connect(&self.endpoint).await.ok()?;
+        BeaconState::ask(&client, &self.network).await.ok()
+    }
+
+    fn known<'a>(&self, state: &'a BeaconState) -> anyhow::Result<&'a BeaconShard> {
+        let mut shards = state.told.shards.iter();
+        let known = shards.find(|known| known.shard == self.shard.0);
+        known.context("the beacon has this shard")
     }
 }
 

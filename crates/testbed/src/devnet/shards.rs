@@ -25,7 +25,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
-use super::epochs::{Epochs, are_settled};
+use super::epochs::{Epochs, SETTLED, are_settled};
 use super::hints::{LANES, exports, payment};
 use super::loss::Loss;
 use super::market::visits::Visits;
@@ -41,8 +41,6 @@ use crate::process::Committee;
 use crate::watch::{DRAIN, Progress, announcing, telling};
 use summary::{BeaconSummary, ShardSummary, Summary};
 
-/// For how many seconds no committee may have begun to change, before it is believed that none will: members hear of a draw sooner.
-const SETTLED: u32 = 5;
 /// How long the end waits until everything between shards has arrived and is acknowledged.
 const QUIET: Duration = Duration::from_secs(180);
 /// How often to look whether it has.
@@ -56,7 +54,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     }
     if args.shards < 2 {
         let error = anyhow!(
-            "--markets, --epochs, --epoch-length and --lose need at least two shards: --shards 2"
+            "--markets, --epochs, --epoch-length and --lose need at least two shards: --shards 2. Or lose a market: --market --venue --lose 1"
         );
         return Err(Failure::new(Kind::Usage, error));
     }
@@ -68,7 +66,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     let directory = Directory::new(args.data_dir.as_ref(), args.keep)?;
     let plan = args.plan();
     tell!("{DEVNET_KEYS}");
-    let told = |shard, key: &KeyFacts| match shard {
+    let told = |shard, key: KeyFacts| match shard {
         ShardId::BEACON => tell!("beacon:  {}", key.text()),
         _ => tell!("shard {shard}: {}", key.text()),
     };

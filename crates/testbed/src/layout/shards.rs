@@ -72,19 +72,20 @@ impl ShardedNetwork {
             .chain([&self.beacon])
     }
 
-    /// Has every committee make its key, and writes everything that `quorate run` needs.
+    /// Has every committee make its key, and writes everything that `quorate run` needs. Markets are the plan's, if it has one.
     pub(crate) async fn create(
         directory: &Path,
         plan: &Plan,
         ((shards, markets), pace): ((u16, u16), Pace),
-        mut told: impl FnMut(ShardId, &KeyFacts),
+        mut told: impl FnMut(ShardId, KeyFacts),
     ) -> Result<Self, Failure> {
         let identities = generate(plan.validators);
         let beacon_plan = Plan {
             execution: Execution::Beacon,
             accounts: 0,
             transfer_fee: 0,
-            market: None,
+            // All chains have the same assets.
+            market: plan.market.clone(),
             // The first rules know of none.
             rounds: (plan.rules != RulesNumber::FIRST).then(rounds_from_now),
             config: plan.config.clone(),
@@ -93,7 +94,7 @@ impl ShardedNetwork {
         let market_plan = Plan {
             execution: Execution::Market,
             transfer_fee: 0,
-            market: Some(market()),
+            market: Some(plan.market.clone().unwrap_or_else(market)),
             config: plan.config.clone(),
             ..*plan
         };
@@ -110,7 +111,7 @@ impl ShardedNetwork {
                 .with_context(|| format!("cannot make {}", folder.display()))?;
             let founding = Founding::prepare(&folder, plan, shard, &identities, &taken);
             let (founding, facts) = Box::pin(founding).await?;
-            told(shard, &facts);
+            told(shard, facts);
             taken.extend(founding.seats.iter().map(|seat| seat.listen.clone()));
             foundings.push(founding);
         }

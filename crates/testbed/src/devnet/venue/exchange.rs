@@ -1,5 +1,6 @@
 //! The market behind the venue: a perpetual, whose oracle's price falls by 30 % half way, and people with money and lines of credit.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::anyhow;
@@ -218,6 +219,24 @@ impl Exchange {
     ) -> Result<(), Failure> {
         let body = self.next_price(crashes);
         carry_out(client, trust, &self.sign(None, body)).await
+    }
+
+    /// Offers a price `every` so often while validators come and go: to the next one when one does not have it applied.
+    pub(super) async fn offer_prices(
+        &mut self,
+        clients: &[Client],
+        trust: &Trust,
+        every: Duration,
+    ) -> Result<Infallible, Failure> {
+        let mut position = 0;
+        loop {
+            match self.tell_price(&clients[position], trust, false).await {
+                Ok(()) => {}
+                Err(failure) if failure.kind() == Kind::Unverified => return Err(failure),
+                Err(_) => position = (position + 1) % clients.len(),
+            }
+            sleep(every).await;
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Makers and takers. Each keeps its own books of what it was told, over all its connections.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chacha20::rand_core::Rng;
@@ -56,6 +56,10 @@ pub(super) struct Trader {
 pub(super) struct Books {
     /// Its trades: lots, negative if sold, and how each ended, if it did.
     pub(super) trades: BTreeMap<u64, (i64, Option<Ended>)>,
+    /// Those of which an end was taken back.
+    pub(super) void: BTreeSet<u64>,
+    /// When the newest trade was matched that any trader knows to be certified, in milliseconds since 1970.
+    certified: watch::Sender<u64>,
     /// The last report.
     report: u64,
     /// When orders were sent that traded at once.
@@ -196,6 +200,13 @@ async fn take(pen: &Pen<'_>, line: &mut Line, books: &mut Books, mark: i64) -> a
 }
 
 impl Books {
+    pub(super) fn new(certified: watch::Sender<u64>) -> Self {
+        Self {
+            certified,
+            ..Self::default()
+        }
+    }
+
     async fn place(
         &mut self,
         pen: &Pen<'_>,
@@ -253,9 +264,14 @@ impl Books {
         let (_, ended) = self.trades.entry(fill.trade).or_insert((lots, None));
         match fill.state {
             Stage::Matched => {}
-            Stage::Void => *ended = None,
+            Stage::Void => {
+                *ended = None;
+                self.void.insert(fill.trade);
+            }
             Stage::Certified => {
                 *ended = Some(Ended::Certified);
+                let newest = |time_ms: &mut u64| *time_ms = fill.time_ms.max(*time_ms);
+                self.certified.send_modify(newest);
                 let sent = self.sent.remove(&fill.order);
                 self.to_certified.extend(sent.map(|start| start.elapsed()));
             }
