@@ -50,6 +50,22 @@ impl Trust {
         })
     }
 
+    /// The key of any shard of a genesis file's network, or of its own chain.
+    pub fn of_shard(path: &Path, shard: ShardId) -> Result<Self, Failure> {
+        let genesis = genesis_file::read(path).or_fail(Kind::File)?;
+        let source = format!("the genesis file {}", path.display());
+        if genesis.shard == shard {
+            return Self::from_genesis(&genesis, source);
+        }
+        let network = genesis.network.as_ref();
+        let facts =
+            network.and_then(|network| Some((network.chain_of(shard), network.shard(shard)?)));
+        let (chain, facts) = facts
+            .ok_or_else(|| anyhow!("{} names no shard {shard}", path.display()))
+            .or_fail(Kind::File)?;
+        Self::new(chain, shard, facts.epoch, facts.group_key, source)?.vouched_in(&genesis)
+    }
+
     /// The same, with the beacon of a genesis' network to vouch for fresh keys.
     pub fn vouched_in(self, genesis: &Genesis) -> Result<Self, Failure> {
         let key = self.key.vouched_in(genesis).or_fail(Kind::File)?;

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use quorate_console::client::Client;
-use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::failure::{Failure, Kind};
 use quorate_console::trust::Trust;
-use quorate_files::genesis_file;
 use quorate_rpc::crossing::v1::Channel;
 use quorate_types::{AccountId, AssetId, Body, EntryKey, ShardId};
 use serde::Serialize;
@@ -14,7 +13,7 @@ use tokio::time::Instant;
 
 use super::account;
 use super::entry::{Entry, entry};
-use crate::args::{SigningArgs, TrustArgs};
+use crate::args::SigningArgs;
 
 /// How long carrying may take.
 const WAIT: Duration = Duration::from_secs(60);
@@ -97,7 +96,10 @@ impl Destination {
             );
             return Err(Failure::new(Kind::Usage, error));
         }
-        let trust = trust_in(shard, &signing.trust, &client).await?;
+        let trust = match &signing.trust.genesis {
+            Some(path) => Trust::of_shard(path, shard)?,
+            None => Trust::establish(None, &client).await?,
+        };
         // With a number given, the payment may have left long ago. A shard that cannot answer now is paid all the same.
         let exists = signing.sequence.is_none()
             && matches!(
@@ -132,7 +134,7 @@ impl Destination {
             Ok(sent.saturating_add(channel.waiting()))
         });
         let messages = messages.await?;
-        until(end, async || {
+        let arrived = until(end, async || {
             let (channel, at) = channel(&self.client, own).await?;
             if channel.consumed() < messages {
                 return Err(not_carried(&channel, shard));
@@ -140,8 +142,17 @@ impl Destination {
             let arrived = self.account().await?;
             require_height(&self.client, arrived.height, at)?;
             Ok(arrived)
-        })
-        .await
+        });
+        let arrived = arrived.await;
+        if arrived.as_ref().is_err_and(may_pass)
+            && channel(source, shard).await.is_ok_and(|(it, _)| it.stopped)
+        {
+            let error = anyhow!(
+                "the beacon has stopped shard {shard}, and the payment waits until that goes on: see `quorate validator list`"
+            );
+            return Err(Failure::new(Kind::Incomplete, error));
+        }
+        arrived
     }
 
     /// The account that is paid, as it is now.
@@ -205,13 +216,16 @@ fn require_height(client: &Client, found: u64, least: u64) -> Result<(), Failure
 /// Asks until there is an answer, or the time is up. Validators start again whenever a committee turns.
 async fn until<T>(end: Instant, ask: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
     loop {
-        let may_pass = |it: &Failure| matches!(it.kind(), Kind::Endpoint | Kind::Incomplete);
         match ask().await {
             Err(failure) if may_pass(&failure) && Instant::now() < end => {}
             answer => return answer,
         }
         tokio::time::sleep(POLL).await;
     }
+}
+
+fn may_pass(failure: &Failure) -> bool {
+    matches!(failure.kind(), Kind::Endpoint | Kind::Incomplete)
 }
 
 /// What a validator says of another shard, and at which height.
@@ -222,20 +236,4 @@ async fn channel(client: &Client, other: ShardId) -> Result<(Channel, u64), Fail
     let found = answer.channels.into_iter().find(|it| it.shard == other.0);
     let found = found.ok_or_else(|| client.incomplete("channel"))?;
     Ok((found, header.height()))
-}
-
-/// The other shard's key: from the genesis file, which names all shards, or by the endpoint's own word.
-async fn trust_in(shard: ShardId, given: &TrustArgs, client: &Client) -> Result<Trust, Failure> {
-    let Some(path) = &given.genesis else {
-        return Trust::establish(None, client).await;
-    };
-    let genesis = genesis_file::read(path).or_fail(Kind::File)?;
-    let network = genesis.network.as_ref();
-    let facts = network.and_then(|network| Some((network.chain_of(shard), network.shard(shard)?)));
-    let (chain, facts) = facts
-        .ok_or_else(|| anyhow!("{} names no shard {shard}", path.display()))
-        .or_fail(Kind::File)?;
-    let source = format!("the genesis file {}", path.display());
-    let (epoch, key) = (facts.epoch, facts.group_key);
-    Trust::new(chain, shard, epoch, key, source)?.vouched_in(&genesis)
 }
