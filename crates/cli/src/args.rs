@@ -330,7 +330,7 @@ pub(crate) enum CertificateCommand {
         #[command(flatten)]
         trust: TrustArgs,
     },
-    /// Verifies what `certificate show --json` printed; needs no network.
+    /// Verifies what `certificate show --json` printed; needs no network without --losses.
     Verify {
         /// The JSON.
         file: PathBuf,
@@ -340,6 +340,9 @@ pub(crate) enum CertificateCommand {
         /// The genesis file whose group key is trusted. Either this or --group-key is needed.
         #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
         genesis: Option<PathBuf>,
+        /// Also ask the validator at --endpoint whether a loss of the shard has made it void: then the exit code is 5. Needs a genesis file.
+        #[arg(long, conflicts_with = "group_key")]
+        losses: bool,
     },
     /// Shows the beacon at --endpoint two certificates of a shard that exclude each other, which stops that shard for good.
     Report {

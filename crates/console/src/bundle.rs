@@ -38,6 +38,16 @@ pub struct KeyArgs {
     pub beacon_key: Option<ThresholdKey>,
 }
 
+impl KeyArgs {
+    /// The genesis file that is given, or that the environment names.
+    #[must_use]
+    pub fn genesis_file(&self) -> Option<PathBuf> {
+        let variable = || std::env::var_os(GENESIS).filter(|value| !value.is_empty());
+        let given = self.genesis.clone();
+        given.or_else(|| variable().map(PathBuf::from))
+    }
+}
+
 /// Verifies a bundle under whichever key was given, and says whose that is.
 ///
 /// # Errors
@@ -48,9 +58,7 @@ pub fn verify(
     args: &KeyArgs,
 ) -> Result<(Result<VerifiedBundle, LightError>, String), Failure> {
     let (shard, _) = bundle.key.place();
-    let genesis = args.genesis.clone();
-    let variable = || std::env::var_os(GENESIS).filter(|value| !value.is_empty());
-    let genesis = genesis.or_else(|| variable().map(PathBuf::from));
+    let genesis = args.genesis_file();
     match (args.chain, &args.beacon_key, &args.group_key, genesis) {
         (Some(chain), Some(key), _, _) => {
             let beacon = TrustedBeacon::new(chain, key).or_fail(Kind::Usage)?;

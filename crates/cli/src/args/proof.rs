@@ -14,12 +14,15 @@ pub(crate) enum ProofCommand {
     /// Fetches a proof, verifies it, and writes it to a file that proves itself to whoever holds the committee's key.
     #[command(subcommand)]
     Get(ProofSubject),
-    /// Verifies a file of `proof get` and shows what it proves; needs no network.
+    /// Verifies a file of `proof get` and shows what it proves; needs no network without --losses.
     Verify {
         /// The file.
         file: PathBuf,
         #[command(flatten)]
         key: KeyArgs,
+        /// Also ask the validator at --endpoint whether a loss of the shard has made it void: then the exit code is 5. Needs a genesis file.
+        #[arg(long, conflicts_with_all = ["chain", "group_key", "beacon_key"])]
+        losses: bool,
     },
 }
 

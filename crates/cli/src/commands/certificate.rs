@@ -13,6 +13,7 @@ use quorate_files::{genesis_file, text};
 use quorate_types::{Certificate, Decode, Encode, EpochProof, Height, ProofBundle, ThresholdKey};
 use serde::Serialize;
 
+use super::losses::NotVoid;
 use crate::args::{CertificateCommand, TrustArgs};
 use crate::shown::ShownCertificate;
 
@@ -24,6 +25,8 @@ struct Verified {
     height: u64,
     header_hash: String,
     trusted: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    not_void: Option<NotVoid>,
 }
 
 pub(crate) async fn run(
@@ -37,7 +40,17 @@ pub(crate) async fn run(
             file,
             group_key,
             genesis,
-        } => verify(&file, group_key, genesis.as_deref(), json),
+            losses,
+        } => {
+            verify(
+                &file,
+                group_key,
+                genesis.as_deref(),
+                losses.then_some(endpoint),
+                json,
+            )
+            .await
+        }
         CertificateCommand::Report {
             first,
             second,
@@ -138,10 +151,12 @@ fn open(file: &Path) -> Result<(ShownCertificate, Certificate), Failure> {
     Ok((shown, certificate))
 }
 
-fn verify(
+/// Asks an endpoint for losses, if there is one.
+async fn verify(
     file: &Path,
     group_key: Option<ThresholdKey>,
     genesis: Option<&Path>,
+    endpoint: Option<&str>,
     json: bool,
 ) -> Result<(), Failure> {
     let (shown, certificate) = open(file)?;
@@ -174,16 +189,30 @@ fn verify(
         .with_context(|| format!("{} does not verify", file.display()))
         .or_fail(Kind::Unverified)?;
     let whose = trust.whose_key(!vouched.is_empty());
+    let mut not_void = None;
+    if let Some(endpoint) = endpoint {
+        let asked = NotVoid::ask(
+            endpoint,
+            genesis,
+            header.shard,
+            (header.epoch, header.height),
+        );
+        not_void = Some(asked.await?);
+    }
     let verdict = Verified {
         verified: true,
         chain: verified.header().chain.to_hex(),
         height: verified.header().height.0,
         header_hash: verified.hash().to_hex(),
         trusted: trust.source,
+        not_void,
     };
     output::print(json, &verdict, |verdict| {
+        let not_void = verdict.not_void.as_ref();
+        let not_void =
+            not_void.map_or_else(String::new, |it| format!(", and not void {}", it.text()));
         format!(
-            "height {} of chain {} is final; {whose}",
+            "height {} of chain {} is final{not_void}; {whose}",
             verdict.height, verdict.chain
         )
     })?;

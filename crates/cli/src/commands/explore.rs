@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, anyhow};
 use axum::Router;
@@ -60,6 +61,43 @@ struct Network {
     beacon: Option<&'static str>,
 }
 
+/// `network.json` for a shard's first committee, and for those that have keys of their own: their files start from the beacon's.
+struct Networks {
+    first: String,
+    later: String,
+    client: Client,
+    /// Whether a later committee was seen: then the validator need not answer again.
+    has_turned: AtomicBool,
+}
+
+impl Networks {
+    fn new(first: &Network, later: &Network, client: Client) -> serde_json::Result<Self> {
+        Ok(Self {
+            first: serde_json::to_string(first)?,
+            later: serde_json::to_string(later)?,
+            client,
+            has_turned: AtomicBool::new(false),
+        })
+    }
+
+    /// Whether the first committee's term is over, as far as the validator has said. Either key is the genesis file's.
+    async fn look(&self) -> bool {
+        if !self.has_turned.load(Ordering::Relaxed) {
+            let newest = self.client.certificate(None).await;
+            let is_vouched = newest.is_ok_and(|newest| !newest.vouched.is_empty());
+            self.has_turned.fetch_or(is_vouched, Ordering::Relaxed);
+        }
+        self.has_turned.load(Ordering::Relaxed)
+    }
+
+    async fn now(&self) -> String {
+        match self.look().await {
+            true => self.later.clone(),
+            false => self.first.clone(),
+        }
+    }
+}
+
 #[derive(Serialize)]
 struct Shown {
     url: String,
@@ -78,14 +116,10 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
     let genesis = genesis_file::read(&args.genesis).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
     let shard = ShardId(client.info().await?.shard.unwrap_or_default());
-    // Files of committees that have keys of their own start from the beacon's.
-    let newest = client.certificate(None).await;
-    let is_vouched = newest.is_ok_and(|newest| !newest.vouched.is_empty());
-    let pin = if args.beacon.is_some() || is_vouched {
-        let pin = Pin::of(&genesis);
+    let pin = if args.beacon.is_some() {
         let error = || anyhow!("the genesis file names no beacon: leave --beacon out");
-        matches!(pin, Pin::Beacon { .. })
-            .then_some(pin)
+        Some(Pin::of(&genesis))
+            .filter(|pin| matches!(pin, Pin::Beacon { .. }))
             .ok_or_else(error)
             .or_fail(Kind::Usage)?
     } else {
@@ -95,14 +129,16 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
         })
         .or_fail(Kind::Unverified)?
     };
-    let network = Network {
+    let [first, later] = [pin, Pin::of(&genesis)].map(|pin| Network {
         pin,
         shard: shard.0,
         accounts: has_accounts(&genesis, shard),
         validators: ["."],
         beacon: args.beacon.is_some().then_some(&BEACON[1..]),
-    };
-    let mut routes = page(&network).or_fail(Kind::Other)?;
+    });
+    let networks = Networks::new(&first, &later, client.clone()).or_fail(Kind::Other)?;
+    networks.look().await;
+    let mut routes = page(Arc::new(networks));
     routes = routes.merge(proof_routes(Arc::new(Validator(client))));
     if let Some(beacon) = &args.beacon {
         let beacon = Client::connect_by(beacon, "--beacon URL").await?;
@@ -126,18 +162,18 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
     served.await.or_fail(Kind::Other)
 }
 
-fn page(network: &Network) -> anyhow::Result<Router> {
-    let network = serde_json::to_string(network)?;
-    let told = ("/network.json", "application/json", Bytes::from(network));
-    let files = PAGE.map(|(path, kind, text)| (path, kind, Bytes::from_static(text.as_bytes())));
-    let mut routes = Router::new();
-    for (path, kind, content) in files.into_iter().chain([told]) {
-        let headers = [
+fn page(networks: Arc<Networks>) -> Router {
+    let headers = |kind| {
+        [
             (CONTENT_TYPE, kind),
             (CONTENT_SECURITY_POLICY, POLICY),
             (X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        ];
-        routes = routes.route(path, get(move || async move { (headers, content) }));
+        ]
+    };
+    let network = move || async move { (headers("application/json"), networks.now().await) };
+    let mut routes = Router::new().route("/network.json", get(network));
+    for (path, kind, text) in PAGE {
+        routes = routes.route(path, get(move || async move { (headers(kind), text) }));
     }
-    Ok(routes)
+    routes
 }

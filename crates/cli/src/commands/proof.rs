@@ -16,13 +16,16 @@ use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle};
 
 use self::shown::print;
+use super::losses::NotVoid;
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
 use crate::shown::ShownCertificate;
 
 pub(crate) async fn run(command: ProofCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
     match command {
         ProofCommand::Get(subject) => get(subject, endpoint, json).await,
-        ProofCommand::Verify { file, key } => verify(&file, &key, json),
+        ProofCommand::Verify { file, key, losses } => {
+            verify(&file, &key, losses.then_some(endpoint), json).await
+        }
     }
 }
 
@@ -40,7 +43,7 @@ async fn get(subject: ProofSubject, endpoint: &str, json: bool) -> Result<(), Fa
         }
     };
     let (bytes, verified, source) = fetch(&client, asked, height, &args).await?;
-    print(&args.out, bytes, &verified, source, json)
+    print(&args.out, bytes, &verified, source, None, json)
 }
 
 /// Fetches a proof, verifies it and writes it to a file. Gives its length, what it proves, and whose word the key is.
@@ -107,7 +110,13 @@ fn require_about(claim: &Claim, asked: Option<&Subject>) -> Result<(), Failure> 
     Err(Failure::new(Kind::Unverified, error))
 }
 
-fn verify(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure> {
+/// Asks an endpoint for losses, if there is one.
+async fn verify(
+    file: &Path,
+    key: &KeyArgs,
+    endpoint: Option<&str>,
+    json: bool,
+) -> Result<(), Failure> {
     let bytes = std::fs::read(file)
         .with_context(|| format!("cannot read {}", file.display()))
         .or_fail(Kind::File)?;
@@ -121,7 +130,18 @@ fn verify(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure> {
             format!("{file} does not verify: it is forged or damaged, or of another chain")
         })
         .or_fail(Kind::Unverified)?;
-    print(file, bytes.len(), &verified, source, json)
+    let mut not_void = None;
+    if let Some(endpoint) = endpoint {
+        let (head, genesis) = (verified.head().head(), key.genesis_file());
+        let asked = NotVoid::ask(
+            endpoint,
+            genesis.as_deref(),
+            head.shard,
+            (head.epoch, head.height),
+        );
+        not_void = Some(asked.await?);
+    }
+    print(file, bytes.len(), &verified, source, not_void, json)
 }
 
 /// Says what a file is instead of a proof.

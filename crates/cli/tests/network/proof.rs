@@ -55,6 +55,9 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
     assert!(certified_height > Some(1), "{shown}");
     let chain = run(&["--endpoint", &endpoint, "status"])["chain_id"].clone();
     let certificate = run(&["--endpoint", &endpoint, "certificate", "show"]);
+    // A chain alone is never lost, and proves that too.
+    let losses = [&["proof", "verify", &old, "--losses"][..], &at].concat();
+    assert!(run(&losses)["not_void"]["height"].as_u64() >= certified_height);
     for index in 0..4 {
         committee.kill(index);
     }
@@ -63,6 +66,7 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
     })
     .await;
 
+    assert_eq!(code(&losses), Some(4));
     let with_genesis = ["--genesis", &genesis];
     for ((claim, _), file) in subjects.iter().zip(&files) {
         let shown = run(&[&["proof", "verify", file][..], &with_genesis].concat());

@@ -1,18 +1,33 @@
 //! A venue on a market that validators run.
 
-use std::process::Stdio;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::process::{Child, Stdio};
 
 use serde_json::Value;
 
-use crate::committee::quorate;
+use crate::committee::{Committee, finished, quorate, telling};
 
-#[test]
-fn what_a_venue_has_matched_ends_as_reported_through_a_crash_of_the_price_and_one_of_its_own() {
-    let output = quorate(&["devnet", "--market", "--venue", "--seconds", "8", "--json"])
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .output()
-        .unwrap();
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the_price_and_one_of_its_own()
+ {
+    let directory = tempfile::tempdir().unwrap();
+    let net = directory.path().join("net");
+    let devnet = [
+        "devnet",
+        "--market",
+        "--venue",
+        "--lose",
+        "1",
+        "--seconds",
+        "6",
+    ];
+    let more = ["--json", "--data-dir", net.to_str().unwrap()];
+    let devnet = telling(&[&devnet[..], &more].concat(), "for other terminals");
+    let mut market = Committee::at(net.join("shard-1"));
+    let explorer = Explorer::start(&market);
+    assert!(explorer.network().contains(r#""pin":{"chain""#));
+    let output = devnet.wait_with_output().unwrap();
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{:?}: {error}", output.status);
     let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -20,7 +35,85 @@ fn what_a_venue_has_matched_ends_as_reported_through_a_crash_of_the_price_and_on
     let failed = summary["failed"].as_object().unwrap().values();
     let failed: u64 = failed.map(|count| count.as_u64().unwrap()).sum();
     assert_eq!(count("matched"), count("certified") + failed, "{summary}");
-    assert!(count("certified") > 10, "{summary}");
+    assert!(count("certified") > 10 && count("void") > 0, "{summary}");
     // Four traders came back after the venue was killed.
     assert!(count("connections") > 4, "{summary}");
+
+    let log = std::fs::read_to_string(market.path("venue/log.txt")).unwrap();
+    assert!(log.contains("the market was lost"), "{log}");
+    market.run(0);
+    market.reach(&[0], 1).await;
+    what_is_void_is_told_apart(&market);
+    // The committee has another key by now.
+    assert!(explorer.network().contains(r#""pin":{"network""#));
+}
+
+/// `quorate explore` on a committee's first validator.
+struct Explorer {
+    child: Child,
+    address: String,
+}
+
+impl Explorer {
+    fn start(committee: &Committee) -> Self {
+        let mut command = quorate(&["explore", "--endpoint", &committee.public(0), "--genesis"]);
+        command.arg(committee.path("genesis.json"));
+        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+        let mut lines = BufReader::new(child.stdout.as_mut().unwrap()).lines();
+        let told = lines.next().unwrap().unwrap();
+        let address = told.split('/').nth(2).unwrap().to_owned();
+        Self { child, address }
+    }
+
+    /// What a page is told when it is loaded.
+    fn network(&self) -> String {
+        let mut answer = String::new();
+        let mut page = TcpStream::connect(&self.address).unwrap();
+        page.write_all(b"GET /network.json HTTP/1.0\r\n\r\n")
+            .unwrap();
+        page.read_to_string(&mut answer).unwrap();
+        answer
+    }
+}
+
+impl Drop for Explorer {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+fn what_is_void_is_told_apart(market: &Committee) {
+    let path = |name: &str| market.path(name).display().to_string();
+    let (endpoint, void, kept) = (market.public(0), path("void.proof"), path("kept.json"));
+    let run = |arguments: &[&str], genesis: &str, code: i32| {
+        let at = [
+            "--endpoint",
+            &endpoint,
+            "--genesis",
+            &path(genesis),
+            "--json",
+        ];
+        let output = finished(&[arguments, &at].concat());
+        let error = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(code), "{arguments:?}: {error}");
+        (output.stdout, error)
+    };
+    run(&["proof", "verify", &void], "genesis.json", 0);
+    for genesis in ["genesis.json", "../beacon/genesis.json"] {
+        let (_, error) = run(&["proof", "verify", &void, "--losses"], genesis, 5);
+        assert!(error.contains("is void"), "{error}");
+    }
+    let (certificate, _) = run(&["certificate", "show"], "genesis.json", 0);
+    std::fs::write(&kept, certificate).unwrap();
+    let (shown, _) = run(
+        &["certificate", "verify", &kept, "--losses"],
+        "genesis.json",
+        0,
+    );
+    let shown: Value = serde_json::from_slice(&shown).unwrap();
+    assert!(
+        shown["not_void"]["height"].as_u64() >= shown["height"].as_u64(),
+        "{shown}"
+    );
 }

@@ -1,7 +1,6 @@
 //! What a proof says, for people and machines.
 
 use std::path::Path;
-use std::time::{Duration, UNIX_EPOCH};
 
 use quorate_console::failure::Failure;
 use quorate_console::output;
@@ -10,10 +9,9 @@ use quorate_types::{Account, Claim, Encode, Outcome, Receipt};
 use serde::Serialize;
 
 use crate::commands::account::ShownBalance;
+use crate::commands::losses::NotVoid;
+use crate::commands::time::time_of;
 use crate::commands::transaction::{ShownDelta, ShownWithdrawal};
-
-/// The first millisecond that has no date of four digits for its year.
-const YEAR_10000_MS: u64 = 253_402_300_800_000;
 
 /// What a file proves.
 #[derive(Serialize)]
@@ -30,6 +28,8 @@ struct Shown {
     header_hash: String,
     /// Of the certificate: that height, or a later one.
     certified_height: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    not_void: Option<NotVoid>,
     #[serde(flatten)]
     claim: ShownClaim,
 }
@@ -73,6 +73,7 @@ pub(super) fn print(
     bytes: usize,
     verified: &VerifiedBundle,
     trusted: String,
+    not_void: Option<NotVoid>,
     json: bool,
 ) -> Result<(), Failure> {
     let head = verified.head().head();
@@ -88,6 +89,7 @@ pub(super) fn print(
         timestamp_ms: head.timestamp_ms,
         header_hash: verified.head().hash().to_hex(),
         certified_height: verified.newest().head().height.0,
+        not_void,
         claim: ShownClaim::new(verified.claim()),
     };
     output::print(json, &shown, text)?;
@@ -219,19 +221,12 @@ fn text(shown: &Shown) -> String {
         ),
         ("time", time_of(shown.timestamp_ms)),
     ];
+    lines.extend(shown.not_void.iter().map(|it| ("not void", it.text())));
     lines.extend(shown.claim.lines());
     lines
         .iter()
         .map(|(name, value)| format!("{name:12}  {value}\n"))
         .collect()
-}
-
-/// A header's time for people. It is a median of what validators claim.
-fn time_of(timestamp_ms: u64) -> String {
-    let time = UNIX_EPOCH.checked_add(Duration::from_millis(timestamp_ms));
-    // Years that a date of four digits cannot tell are a made-up chain's.
-    let told = time.filter(|_| timestamp_ms < YEAR_10000_MS);
-    told.map_or_else(|| format!("{timestamp_ms} ms"), httpdate::fmt_http_date)
 }
 
 #[cfg(test)]
