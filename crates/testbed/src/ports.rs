@@ -1,21 +1,18 @@
 //! Ports that are free on this machine.
 
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::time::Duration;
 
 use anyhow::Context;
 use quorate_files::config::Listen;
 use quorate_node::net::free_address;
 
+/// How often ports must be kept that nobody listens on.
+pub(crate) const KEEP_EVERY: Duration = Duration::from_secs(30);
+
 /// Free addresses for all listeners of `validators` validators. None is among those that are `taken`, whose validators may not run.
 pub(crate) fn free_ports(validators: usize, taken: &[Listen]) -> anyhow::Result<Vec<Listen>> {
-    let taken = taken.iter();
-    let taken: Vec<SocketAddr> = taken
-        .flat_map(|listen| {
-            let others = [listen.public, listen.peer, listen.metrics];
-            let others = others.into_iter().chain(listen.http);
-            others.chain(listen.admin.tcp())
-        })
-        .collect();
+    let taken: Vec<SocketAddr> = taken.iter().flat_map(addresses_of).collect();
     let wanted = validators * 5;
     let mut addresses = Vec::with_capacity(wanted);
     while addresses.len() < wanted {
@@ -34,4 +31,21 @@ pub(crate) fn free_ports(validators: usize, taken: &[Listen]) -> anyhow::Result<
             http: Some(five[4]),
         })
         .collect())
+}
+
+/// Keeps the ports that a validator does not listen on now from other devnets, for as long as [`free_address`] does and in the same way.
+pub(crate) fn keep_ports(listen: &Listen) {
+    for address in addresses_of(listen) {
+        // What is in use needs no keeping.
+        if let Ok(listener) = TcpListener::bind(address)
+            && let Ok(_closed_last) = TcpStream::connect(address)
+        {
+            drop(listener.accept());
+        }
+    }
+}
+
+fn addresses_of(listen: &Listen) -> impl Iterator<Item = SocketAddr> + use<> {
+    let always = [listen.public, listen.peer, listen.metrics].into_iter();
+    always.chain(listen.http).chain(listen.admin.tcp())
 }

@@ -2,6 +2,7 @@
 //! have kept, and that is all that people do. The beacon finds a committee that goes on.
 
 use std::path::Path;
+use std::time::Instant;
 
 use anyhow::{Context, anyhow};
 use quorate_console::beacon::BeaconState;
@@ -11,6 +12,7 @@ use quorate_rpc::beacon::v1::BeaconShard;
 use quorate_types::{Network as Shards, ShardId};
 
 use crate::layout::{Network, ValidatorFiles};
+use crate::ports::{KEEP_EVERY, keep_ports};
 use crate::process::Committee;
 
 /// What is lost, and how far its recovery is.
@@ -21,6 +23,8 @@ pub(super) struct Loss {
     /// A validator of the beacon's chain.
     endpoint: String,
     step: Step,
+    /// When the ports of those who stand by were kept last.
+    kept: Instant,
 }
 
 #[derive(Clone, Copy)]
@@ -48,6 +52,7 @@ impl Loss {
             network: shards,
             endpoint,
             step: Step::Whole,
+            kept: Instant::now(),
         }
     }
 
@@ -83,9 +88,10 @@ impl Loss {
         committee: &mut Committee,
         epoch: u64,
     ) -> Result<String, Failure> {
-        self.step = Step::Lost { epoch };
+        (self.step, self.kept) = (Step::Lost { epoch }, Instant::now());
         for (position, files) in self.files.iter().enumerate().skip(1) {
             committee.kill(position).await?;
+            keep_ports(&files.listen);
             forget(&files.directory)?;
             committee.set_up_again(position, files)?;
         }
@@ -101,6 +107,12 @@ impl Loss {
         committee: &mut Committee,
     ) -> Result<Option<String>, Failure> {
         let shard = self.shard;
+        if self.kept.elapsed() > KEEP_EVERY {
+            self.kept = Instant::now();
+            self.files
+                .iter()
+                .for_each(|files| keep_ports(&files.listen));
+        }
         if let Step::Named = self.step {
             if !committee.do_all_answer().await {
                 return Ok(None);

@@ -20,6 +20,7 @@ use tokio::time::{sleep, timeout};
 use crate::devnet::epochs::{SETTLED, is_settled};
 use crate::devnet::loss::Loss;
 use crate::layout::Network;
+use crate::ports::keep_ports;
 use crate::process::Committee;
 
 /// How long each step may take.
@@ -100,7 +101,7 @@ impl<'a> Outage<'a> {
         self.stop_beacon(committee, notes).await?;
         waiting(notes, "the new committee certifies a trade", trade()).await?;
         notes.keep(&format!(
-            "the loss is over. What the lost committee certified last still verifies, and is void:\n  {hint}"
+            "the loss is over. What the lost committee certified last still verifies, and is void. While this runs:\n  {hint}"
         ));
         Ok(())
     }
@@ -127,6 +128,7 @@ impl<'a> Outage<'a> {
         notes: &Notes,
     ) -> Result<(), Failure> {
         self.stop().await;
+        self.listeners().for_each(|listen| keep_ports(&listen));
         let settled = async {
             let mut seconds = 0;
             while seconds < SETTLED {
