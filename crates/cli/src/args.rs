@@ -92,7 +92,8 @@ Exit codes:
  19  a transaction was handed in, and what became of it is not known: it may still happen
  20  status --ready: the validator is not ready; doctor: something must be put right
  21  another process signs with this validator's identity
- 22  the chain lives under rules that this program does not know: install a newer one";
+ 22  the chain lives under rules that this program does not know: install a newer one
+ 23  verify --losses: the file's signature is good, and a loss of its shard has made it void";
 
 impl Cli {
     /// Reads the command line of this process and its environment, or ends it.
@@ -340,7 +341,7 @@ pub(crate) enum CertificateCommand {
         /// The genesis file whose group key is trusted. Either this or --group-key is needed.
         #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
         genesis: Option<PathBuf>,
-        /// Also ask the validator at --endpoint whether a loss of the shard has made it void: then the exit code is 5. Needs a genesis file.
+        /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far: then the exit code is 23. Needs a genesis file.
         #[arg(long, conflicts_with = "group_key")]
         losses: bool,
     },

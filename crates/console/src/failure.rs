@@ -29,6 +29,7 @@ pub enum Kind {
     NotReady = 20,
     Rival = 21,
     Outdated = 22,
+    Void = 23,
 }
 
 /// A failure: its kind, and the story for people.

@@ -20,7 +20,7 @@ pub(crate) enum ProofCommand {
         file: PathBuf,
         #[command(flatten)]
         key: KeyArgs,
-        /// Also ask the validator at --endpoint whether a loss of the shard has made it void: then the exit code is 5. Needs a genesis file.
+        /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far: then the exit code is 23. Needs a genesis file.
         #[arg(long, conflicts_with_all = ["chain", "group_key", "beacon_key"])]
         losses: bool,
     },

@@ -148,7 +148,7 @@ impl Destination {
             && channel(source, shard).await.is_ok_and(|(it, _)| it.stopped)
         {
             let error = anyhow!(
-                "the beacon has stopped shard {shard}, and the payment waits until that goes on: see `quorate validator list`"
+                "the beacon has stopped shard {shard}, and the payment waits until that goes on: ask a validator of the beacon for `quorate validator list`"
             );
             return Err(Failure::new(Kind::Incomplete, error));
         }
@@ -190,7 +190,7 @@ impl Destination {
 fn not_carried(channel: &Channel, shard: ShardId) -> Failure {
     let error = if channel.stopped {
         anyhow!(
-            "shard {shard} takes nothing of shard {}, which the beacon has stopped: see `quorate validator list`",
+            "shard {shard} takes nothing of shard {}, which the beacon has stopped: ask a validator of the beacon for `quorate validator list`",
             channel.shard
         )
     } else {

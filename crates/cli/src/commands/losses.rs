@@ -31,6 +31,17 @@ impl NotVoid {
         let genesis = genesis.context("--losses needs --genesis FILE");
         let trust = Trust::of_shard(genesis.or_fail(Kind::Usage)?, shard)?;
         let client = Client::connect(endpoint).await?;
+        if client
+            .info()
+            .await?
+            .shard
+            .is_some_and(|found| found != shard.0)
+        {
+            let error = anyhow!(
+                "the file is of shard {shard}, and {endpoint} is not: give --endpoint a validator of that shard"
+            );
+            return Err(Failure::new(Kind::Usage, error));
+        }
         let (newest, losses) = epoch::losses(&client, &trust).await?;
         require_counting(certified, &losses, (newest.epoch, newest.height))?;
         Ok(Self {
@@ -57,7 +68,7 @@ fn require_counting(
             "height {height} of epoch {epoch} is void, though its signature is good: the shard was lost, and went on above height {last}. \
              Get a new proof: a transaction may have been executed again, with another outcome, or not at all"
         );
-        return Err(Failure::new(Kind::Unverified, error));
+        return Err(Failure::new(Kind::Void, error));
     }
     // So it is with all that are left of a shard that is being lost.
     if newest < (epoch, height) {
@@ -85,8 +96,8 @@ mod tests {
         let (none, one) = (Losses::default(), Losses::from_iter([Loss { epoch, last }]));
         for (certified, losses, newest, expected) in [
             ((2, 100), &one, (5, 101), Ok(())),
-            ((2, 101), &one, (5, 101), Err(Kind::Unverified)),
-            ((2, 900), &one, (5, 101), Err(Kind::Unverified)),
+            ((2, 101), &one, (5, 101), Err(Kind::Void)),
+            ((2, 900), &one, (5, 101), Err(Kind::Void)),
             ((5, 101), &one, (5, 101), Ok(())),
             ((5, 102), &one, (5, 101), Err(Kind::Incomplete)),
             ((2, 101), &none, (2, 100), Err(Kind::Incomplete)),

@@ -101,7 +101,7 @@ fn what_is_void_is_told_apart(market: &Committee) {
     };
     run(&["proof", "verify", &void], "genesis.json", 0);
     for genesis in ["genesis.json", "../beacon/genesis.json"] {
-        let (_, error) = run(&["proof", "verify", &void, "--losses"], genesis, 5);
+        let (_, error) = run(&["proof", "verify", &void, "--losses"], genesis, 23);
         assert!(error.contains("is void"), "{error}");
     }
     let (certificate, _) = run(&["certificate", "show"], "genesis.json", 0);
