@@ -93,7 +93,7 @@ Exit codes:
  20  status --ready: the validator is not ready; doctor: something must be put right
  21  another process signs with this validator's identity
  22  the chain lives under rules that this program does not know: install a newer one
- 23  verify --losses: the file's signature is good, and a loss of its shard has made it void";
+ 23  verify --losses, --anchor: the file's signature is good, and a loss of its shard has made it void";
 
 impl Cli {
     /// Reads the command line of this process and its environment, or ends it.
@@ -331,7 +331,7 @@ pub(crate) enum CertificateCommand {
         #[command(flatten)]
         trust: TrustArgs,
     },
-    /// Verifies what `certificate show --json` printed; needs no network without --losses.
+    /// Verifies what `certificate show --json` printed; needs no network without --losses and --anchor.
     Verify {
         /// The JSON.
         file: PathBuf,
@@ -344,6 +344,9 @@ pub(crate) enum CertificateCommand {
         /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far: then the exit code is 23. Needs a genesis file.
         #[arg(long, conflicts_with = "group_key")]
         losses: bool,
+        /// Like --losses, and have the beacon's validator at this address anchor it: then no later loss can make it void.
+        #[arg(long, value_name = "URL", conflicts_with = "group_key")]
+        anchor: Option<String>,
     },
     /// Shows the beacon at --endpoint two certificates of a shard that exclude each other, which stops that shard for good.
     Report {

@@ -9,7 +9,7 @@ use quorate_rpc::ledger::v1::{GetLossesRequest, GetRulesRequest, GetTermRequest}
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_sync::Term;
 use quorate_types::{
-    Committee, Decode, Encode, Epoch, Genesis, Header, Height, Loss, Losses, Network,
+    Certificate, Committee, Decode, Encode, Epoch, Genesis, Height, Loss, Losses, Network,
     NextCommittee, RulesNumber, Sitting,
 };
 use tokio::time::Instant;
@@ -64,8 +64,8 @@ pub struct Rules {
     pub members: Vec<Option<RulesNumber>>,
 }
 
-/// A shard's losses, and the header up to which the endpoint proves that these are all.
-pub async fn losses(client: &Client, trust: &Trust) -> Result<(Header, Losses), Failure> {
+/// A shard's losses, and the certificate up to which the endpoint proves that these are all.
+pub async fn losses(client: &Client, trust: &Trust) -> Result<(Certificate, Losses), Failure> {
     let asked = within(GetLossesRequest {}, DEADLINE);
     let answer = client.ledger().get_losses(asked).await;
     let answer = answer
@@ -81,7 +81,9 @@ pub async fn losses(client: &Client, trust: &Trust) -> Result<(Header, Losses), 
     header
         .verify_losses(&losses, &proof.canonical)
         .map_err(|error| unverified("list of losses", error))?;
-    Ok((header.header().clone(), losses))
+    let verified = answer.certificate.unwrap_or_default().canonical;
+    let certificate = Certificate::from_bytes(&verified).or_fail(Kind::Endpoint)?;
+    Ok((certificate, losses))
 }
 
 /// The chain's rules, if the endpoint proves them.

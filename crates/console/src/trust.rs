@@ -129,27 +129,28 @@ impl Trust {
         })?;
         let verified = self.key.verify(certificate);
         verified.map_err(|error| {
-            let mistaken = self.other_shard(&error);
-            mistaken.unwrap_or_else(|| unverified("certificate", error))
+            let Some([own, other]) = self.other_shard(&error) else {
+                return unverified("certificate", error);
+            };
+            let error = anyhow!(
+                "the endpoint answers for {other} of this network, and {} is for {own}: give the genesis file of {other}, or an \
+                 endpoint of {own}",
+                self.source
+            );
+            Failure::new(Kind::Unverified, error)
         })
     }
 
-    /// The failure for a header that names another chain of the same network.
-    fn other_shard(&self, error: &LightError) -> Option<Failure> {
+    /// For people: the key's chain and the header's, if it has failed because that is another one of the same network.
+    pub fn other_shard(&self, error: &LightError) -> Option<[String; 2]> {
         let LightError::WrongChain { found, .. } = error else {
             return None;
         };
         let (_, other) = self.network.iter().find(|(chain, _)| chain == found)?;
-        let [own, other] = [self.key.shard(), *other].map(|shard| match shard {
+        Some([self.key.shard(), *other].map(|shard| match shard {
             ShardId::BEACON => "the beacon".to_owned(),
             shard => format!("shard {shard}"),
-        });
-        let error = anyhow!(
-            "the endpoint answers for {other} of this network, and {} is for {own}: give the genesis file of {other}, or an \
-             endpoint of {own}",
-            self.source
-        );
-        Some(Failure::new(Kind::Unverified, error))
+        }))
     }
 
     /// For people: why the key of a certificate is believed, which came with a beacon's word for it or without.

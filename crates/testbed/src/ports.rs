@@ -1,11 +1,11 @@
 //! Ports that are free on this machine.
 
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::Context;
 use quorate_files::config::Listen;
-use quorate_node::net::free_address;
+use quorate_node::net::{free_address, keep_address};
 
 /// How often ports must be kept that nobody listens on.
 pub(crate) const KEEP_EVERY: Duration = Duration::from_secs(30);
@@ -33,16 +33,10 @@ pub(crate) fn free_ports(validators: usize, taken: &[Listen]) -> anyhow::Result<
         .collect())
 }
 
-/// Keeps the ports that a validator does not listen on now from other devnets, for as long as [`free_address`] does and in the same way.
+/// Keeps the ports that a validator does not listen on now from other devnets.
 pub(crate) fn keep_ports(listen: &Listen) {
-    for address in addresses_of(listen) {
-        // What is in use needs no keeping.
-        if let Ok(listener) = TcpListener::bind(address)
-            && let Ok(_closed_last) = TcpStream::connect(address)
-        {
-            drop(listener.accept());
-        }
-    }
+    // What is in use needs no keeping.
+    addresses_of(listen).for_each(|address| drop(keep_address(address)));
 }
 
 fn addresses_of(listen: &Listen) -> impl Iterator<Item = SocketAddr> + use<> {

@@ -14,7 +14,7 @@ pub(crate) enum ProofCommand {
     /// Fetches a proof, verifies it, and writes it to a file that proves itself to whoever holds the committee's key.
     #[command(subcommand)]
     Get(ProofSubject),
-    /// Verifies a file of `proof get` and shows what it proves; needs no network without --losses.
+    /// Verifies a file of `proof get` and shows what it proves; needs no network without --losses and --anchor.
     Verify {
         /// The file.
         file: PathBuf,
@@ -23,6 +23,9 @@ pub(crate) enum ProofCommand {
         /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far: then the exit code is 23. Needs a genesis file.
         #[arg(long, conflicts_with_all = ["chain", "group_key", "beacon_key"])]
         losses: bool,
+        /// Like --losses, and have the beacon's validator at this address anchor it: then no later loss can make it void.
+        #[arg(long, value_name = "URL", conflicts_with_all = ["chain", "group_key", "beacon_key"])]
+        anchor: Option<String>,
     },
 }
 

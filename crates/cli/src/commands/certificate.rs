@@ -13,7 +13,7 @@ use quorate_files::{genesis_file, text};
 use quorate_types::{Certificate, Decode, Encode, EpochProof, Height, ProofBundle, ThresholdKey};
 use serde::Serialize;
 
-use super::losses::NotVoid;
+use super::losses::{Asking, NotVoid};
 use crate::args::{CertificateCommand, TrustArgs};
 use crate::shown::ShownCertificate;
 
@@ -41,15 +41,10 @@ pub(crate) async fn run(
             group_key,
             genesis,
             losses,
+            anchor,
         } => {
-            verify(
-                &file,
-                group_key,
-                genesis.as_deref(),
-                losses.then_some(endpoint),
-                json,
-            )
-            .await
+            let asking = Asking::of(endpoint, losses, anchor.as_deref());
+            verify(&file, group_key, genesis.as_deref(), asking, json).await
         }
         CertificateCommand::Report {
             first,
@@ -151,12 +146,11 @@ fn open(file: &Path) -> Result<(ShownCertificate, Certificate), Failure> {
     Ok((shown, certificate))
 }
 
-/// Asks an endpoint for losses, if there is one.
 async fn verify(
     file: &Path,
     group_key: Option<ThresholdKey>,
     genesis: Option<&Path>,
-    endpoint: Option<&str>,
+    asking: Option<Asking<'_>>,
     json: bool,
 ) -> Result<(), Failure> {
     let (shown, certificate) = open(file)?;
@@ -183,20 +177,21 @@ async fn verify(
     let vouched = hex::decode(vouched.map_or("", String::as_str))
         .context("`vouched` must be hexadecimal digits")
         .or_fail(Kind::File)?;
-    let verified = trust
-        .key
-        .verify_bytes(&certificate.to_bytes(), &vouched)
-        .with_context(|| format!("{} does not verify", file.display()))
-        .or_fail(Kind::Unverified)?;
+    let verified = trust.key.verify_bytes(&certificate.to_bytes(), &vouched);
+    let verified = verified.map_err(|error| {
+        let (name, source) = (file.display(), &trust.source);
+        let error = match trust.other_shard(&error) {
+            Some([own, other]) => anyhow!(
+                "{name} names {other} of this network, and {source} is for {own}: give the genesis file of {other}"
+            ),
+            None => anyhow!(error).context(format!("{name} does not verify")),
+        };
+        Failure::new(Kind::Unverified, error)
+    })?;
     let whose = trust.whose_key(!vouched.is_empty());
     let mut not_void = None;
-    if let Some(endpoint) = endpoint {
-        let asked = NotVoid::ask(
-            endpoint,
-            genesis,
-            header.shard,
-            (header.epoch, header.height),
-        );
+    if let Some(asking) = asking {
+        let asked = asking.ask(genesis, header.shard, (header.epoch, header.height));
         not_void = Some(asked.await?);
     }
     let verdict = Verified {

@@ -1,16 +1,33 @@
-//! `--losses`: whether a height that was certified still counts (SH20).
+//! `--losses` and `--anchor`: whether a height that was certified still counts (SH20), and whether it always will (SH19).
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use quorate_beacon::Operation;
+use quorate_console::beacon::{self, BeaconState, read_network};
 use quorate_console::client::Client;
 use quorate_console::epoch;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::trust::Trust;
-use quorate_types::{Epoch, Height, Losses, ShardId};
+use quorate_types::{Certificate, Epoch, Height, Losses, ShardId};
 use serde::Serialize;
+use tokio::time::{Instant, sleep};
 
 use super::time::time_of;
+
+/// How long the beacon may refuse: it does while a committee turns.
+const WAIT: Duration = Duration::from_secs(30);
+/// How soon it is shown a newer certificate then.
+const AGAIN: Duration = Duration::from_secs(1);
+
+/// Whom to ask about a file.
+pub(super) struct Asking<'a> {
+    /// A validator of its shard.
+    endpoint: &'a str,
+    /// One of the beacon, if that is to anchor it.
+    beacon: Option<&'a str>,
+}
 
 /// The certificate up to which no loss has made a height void.
 #[derive(Serialize)]
@@ -18,42 +35,114 @@ pub(super) struct NotVoid {
     epoch: u64,
     height: u64,
     timestamp_ms: u64,
+    /// The beacon's height that has anchored this certificate.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    anchored_at: Option<u64>,
 }
 
-impl NotVoid {
-    /// Has an endpoint prove it of a height of a shard, as the committee of an epoch has certified it.
+impl<'a> Asking<'a> {
+    /// What the flags call for.
+    pub(super) fn of(endpoint: &'a str, losses: bool, anchor: Option<&'a str>) -> Option<Self> {
+        let beacon = anchor;
+        (losses || beacon.is_some()).then_some(Self { endpoint, beacon })
+    }
+
+    /// Has it proved that a height of a shard counts, as the committee of an epoch has certified it.
     pub(super) async fn ask(
-        endpoint: &str,
+        &self,
         genesis: Option<&Path>,
         shard: ShardId,
         certified: (Epoch, Height),
-    ) -> Result<Self, Failure> {
-        let genesis = genesis.context("--losses needs --genesis FILE");
-        let trust = Trust::of_shard(genesis.or_fail(Kind::Usage)?, shard)?;
+    ) -> Result<NotVoid, Failure> {
+        let genesis = genesis.context("--losses and --anchor need --genesis FILE");
+        let genesis = genesis.or_fail(Kind::Usage)?;
+        let trust = Trust::of_shard(genesis, shard)?;
+        if self.beacon.is_some() && (shard == ShardId::BEACON || !trust.key.has_beacon()) {
+            let error = anyhow!(
+                "only a shard of a network with a beacon is anchored. No loss makes this chain's heights void: leave --anchor out"
+            );
+            return Err(Failure::new(Kind::Usage, error));
+        }
+        let client = self.connect(shard).await?;
+        let counting = async || {
+            let (newest, losses) = epoch::losses(&client, &trust).await?;
+            let header = &newest.header;
+            require_counting(certified, &losses, (header.epoch, header.height))?;
+            Ok::<_, Failure>(newest)
+        };
+        let newest = counting().await?;
+        let Some(beacon) = self.beacon else {
+            return Ok(NotVoid::new(&newest, None));
+        };
+
+        let network = read_network(genesis)?;
+        let beacon = Client::connect_by(beacon, "--anchor URL").await?;
+        // A shard's validator would only say that it cannot read the certificate.
+        let advice = "--anchor must be a validator of the beacon, in the network of --genesis";
+        let asked = BeaconState::ask(&beacon, &network).await;
+        asked.map_err(|failure| failure.advise(advice.to_owned()))?;
+        // The very certificate that proves the losses: one that is anchored later might be of a term after another loss.
+        let attempt = async || {
+            let newest = counting().await?;
+            let operation = Operation::Anchor(Box::new(newest.clone()));
+            let at = beacon::submit(&beacon, &network, &operation).await?;
+            Ok(NotVoid::new(&newest, Some(at)))
+        };
+        until_taken(Instant::now() + WAIT, attempt).await
+    }
+
+    async fn connect(&self, shard: ShardId) -> Result<Client, Failure> {
+        let endpoint = self.endpoint;
         let client = Client::connect(endpoint).await?;
-        if client
-            .info()
-            .await?
-            .shard
-            .is_some_and(|found| found != shard.0)
-        {
+        let found = client.info().await?.shard;
+        if found.is_some_and(|found| found != shard.0) {
             let error = anyhow!(
                 "the file is of shard {shard}, and {endpoint} is not: give --endpoint a validator of that shard"
             );
             return Err(Failure::new(Kind::Usage, error));
         }
-        let (newest, losses) = epoch::losses(&client, &trust).await?;
-        require_counting(certified, &losses, (newest.epoch, newest.height))?;
-        Ok(Self {
-            epoch: newest.epoch.0,
-            height: newest.height.0,
-            timestamp_ms: newest.timestamp_ms,
-        })
+        Ok(client)
+    }
+}
+
+impl NotVoid {
+    fn new(Certificate { header, .. }: &Certificate, anchored_at: Option<Height>) -> Self {
+        Self {
+            epoch: header.epoch.0,
+            height: header.height.0,
+            timestamp_ms: header.timestamp_ms,
+            anchored_at: anchored_at.map(|height| height.0),
+        }
     }
 
     pub(super) fn text(&self) -> String {
         let (height, epoch, time) = (self.height, self.epoch, time_of(self.timestamp_ms));
-        format!("as of height {height} of epoch {epoch}, at {time}")
+        match self.anchored_at {
+            None => format!("as of height {height} of epoch {epoch}, at {time}"),
+            Some(at) => format!(
+                "for good: the beacon has anchored height {height} of epoch {epoch}, at its own height {at}"
+            ),
+        }
+    }
+}
+
+/// Tries until the beacon takes a certificate, or the time is up. Anchoring twice does no harm, so doubt is no reason to stop.
+async fn until_taken<T>(
+    end: Instant,
+    attempt: impl AsyncFn() -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    loop {
+        let refusal = match attempt().await {
+            Err(failure) if matches!(failure.kind(), Kind::Rejected | Kind::InDoubt) => failure,
+            ended => return ended,
+        };
+        if Instant::now() >= end {
+            let error = anyhow!("not void so far, but not known to be anchored: {refusal}");
+            let advice = "The validator may be behind, or its shard stopped: ask again, or another one. \
+                          `quorate validator list`, at the beacon, names stopped shards.";
+            return Err(Failure::new(Kind::Incomplete, error).advise(advice.to_owned()));
+        }
+        sleep(AGAIN).await;
     }
 }
 
@@ -85,9 +174,30 @@ fn require_counting(
 
 #[cfg(test)]
 mod tests {
+    use std::cell::RefCell;
+
     use quorate_types::Loss;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_beacon_is_asked_again_while_it_refuses_and_no_longer_than_so_long() {
+        let after = async |failures: &[Kind]| {
+            let failures = RefCell::new(failures.iter());
+            let attempt = async || match failures.borrow_mut().next() {
+                Some(kind) => Err(Failure::new(*kind, anyhow!("no"))),
+                None => Ok(()),
+            };
+            let ended = until_taken(Instant::now() + WAIT, attempt).await;
+            ended.map_err(|failure| failure.kind())
+        };
+        assert_eq!(after(&[Kind::Rejected, Kind::InDoubt]).await, Ok(()));
+        assert_eq!(after(&[Kind::Rejected; 100]).await, Err(Kind::Incomplete));
+        // The shard is lost meanwhile, or somebody lies.
+        for kind in [Kind::Void, Kind::Unverified] {
+            assert_eq!(after(&[Kind::Rejected, kind]).await, Err(kind));
+        }
+    }
 
     #[test]
     fn a_height_counts_if_the_endpoint_is_past_it_and_no_loss_is_below_it() {

@@ -16,15 +16,21 @@ use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle};
 
 use self::shown::print;
-use super::losses::NotVoid;
+use super::losses::Asking;
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
 use crate::shown::ShownCertificate;
 
 pub(crate) async fn run(command: ProofCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
     match command {
         ProofCommand::Get(subject) => get(subject, endpoint, json).await,
-        ProofCommand::Verify { file, key, losses } => {
-            verify(&file, &key, losses.then_some(endpoint), json).await
+        ProofCommand::Verify {
+            file,
+            key,
+            losses,
+            anchor,
+        } => {
+            let asking = Asking::of(endpoint, losses, anchor.as_deref());
+            verify(&file, &key, asking, json).await
         }
     }
 }
@@ -110,11 +116,10 @@ fn require_about(claim: &Claim, asked: Option<&Subject>) -> Result<(), Failure> 
     Err(Failure::new(Kind::Unverified, error))
 }
 
-/// Asks an endpoint for losses, if there is one.
 async fn verify(
     file: &Path,
     key: &KeyArgs,
-    endpoint: Option<&str>,
+    asking: Option<Asking<'_>>,
     json: bool,
 ) -> Result<(), Failure> {
     let bytes = std::fs::read(file)
@@ -131,14 +136,9 @@ async fn verify(
         })
         .or_fail(Kind::Unverified)?;
     let mut not_void = None;
-    if let Some(endpoint) = endpoint {
+    if let Some(asking) = asking {
         let (head, genesis) = (verified.head().head(), key.genesis_file());
-        let asked = NotVoid::ask(
-            endpoint,
-            genesis.as_deref(),
-            head.shard,
-            (head.epoch, head.height),
-        );
+        let asked = asking.ask(genesis.as_deref(), head.shard, (head.epoch, head.height));
         not_void = Some(asked.await?);
     }
     print(file, bytes.len(), &verified, source, not_void, json)

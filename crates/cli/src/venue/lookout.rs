@@ -101,7 +101,7 @@ impl Lookout {
             return Ok(self.losses.borrow().clone());
         }
         let (proved, losses) = epoch::losses(client, &self.trust).await?;
-        if proved.epoch != epoch {
+        if proved.header.epoch != epoch {
             return Err(client.incomplete("losses of the epoch of its newest height"));
         }
         self.proved = Some(epoch);

@@ -10,6 +10,7 @@ use quorate_node::net::free_address;
 use quorate_rpc::beacon::v1::GetBeaconRequest;
 use serde_json::Value;
 
+use crate::anchor::anchor_files;
 use crate::committee::{Committee, finished, hurried, until, usual};
 use crate::db::move_history;
 use crate::fork::report_fork;
@@ -204,6 +205,8 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let mistaken = finished(&[&verify[..], &["--chain", &chain, "--group-key", key]].concat());
     assert_eq!(mistaken.status.code(), UNVERIFIED);
     assert!(String::from_utf8_lossy(&mistaken.stderr).contains("--beacon-key KEY"));
+    let first_term = root.join("first-term.proof");
+    std::fs::copy(&proof, &first_term).unwrap();
     let by_genesis = finished(&[&verify[..], &["--genesis", &genesis]].concat());
     assert!(by_genesis.status.success());
 
@@ -294,6 +297,7 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let term = page.lines().find_map(|line| line.strip_prefix(name));
     assert!(term.is_some_and(|term| term != "0"), "{term:?}");
 
+    anchor_files(&first_term, &beacon.committee, &one.committee).await;
     report_fork(root, &beacon.committee, &one.committee).await;
     move_history(&mut one.committee).await;
 }

@@ -58,6 +58,8 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
     // A chain alone is never lost, and proves that too.
     let losses = [&["proof", "verify", &old, "--losses"][..], &at].concat();
     assert!(run(&losses)["not_void"]["height"].as_u64() >= certified_height);
+    let anchor = [&losses[..], &["--anchor", &endpoint]].concat();
+    assert_eq!(code(&anchor), Some(2));
     for index in 0..4 {
         committee.kill(index);
     }

@@ -104,6 +104,10 @@ fn what_is_void_is_told_apart(market: &Committee) {
         let (_, error) = run(&["proof", "verify", &void, "--losses"], genesis, 23);
         assert!(error.contains("is void"), "{error}");
     }
+    // What is void is so whatever the beacon anchors, which is away.
+    let beacon = Committee::at(market.path("../beacon")).public(0);
+    let anchor = ["proof", "verify", &void, "--anchor", &beacon];
+    run(&anchor, "genesis.json", 23);
     let (certificate, _) = run(&["certificate", "show"], "genesis.json", 0);
     std::fs::write(&kept, certificate).unwrap();
     let (shown, _) = run(

@@ -31,16 +31,21 @@ pub fn free_address() -> io::Result<SocketAddr> {
     Err(refusal)
 }
 
-/// Keeps other calls of this, in any process, from an address; fails if it is in use or reserved.
+/// Keeps [`free_address`], in any process, from an address for up to a minute from now; fails if somebody listens there.
 ///
 /// The system remembers a connection at the end that closed it first (`TIME_WAIT`), Linux for a minute. Meanwhile only a socket with
 /// `SO_REUSEADDR` may bind there: listeners have that, and a bare `TcpSocket` does not.
-fn reserve(address: SocketAddr) -> io::Result<()> {
-    TcpSocket::new_v4()?.bind(address)?;
+pub fn keep_address(address: SocketAddr) -> io::Result<()> {
     let listener = TcpListener::bind(address)?;
     let _closed_last = TcpStream::connect(address)?;
     drop(listener.accept()?);
     Ok(())
+}
+
+/// Keeps an address that is neither in use nor kept.
+fn reserve(address: SocketAddr) -> io::Result<()> {
+    TcpSocket::new_v4()?.bind(address)?;
+    keep_address(address)
 }
 
 #[cfg(test)]
@@ -52,6 +57,7 @@ mod tests {
         let address = free_address().unwrap();
         let again = reserve(address).unwrap_err();
         assert_eq!(again.kind(), io::ErrorKind::AddrInUse);
+        keep_address(address).unwrap();
         tokio::net::TcpListener::bind(address).await.unwrap();
     }
 }
