@@ -1,9 +1,9 @@
 //! Where a restart begins.
 
-use std::collections::BTreeSet;
-
 use quorate_types::limits::COMMIT_BLOCKS_MAX;
-use quorate_types::{BlockRef, CodecError, Decode, Encode, Height, Reader, Round, TermStart};
+use quorate_types::{
+    BlockRef, CodecError, Decode, Encode, Height, PagedSet, Reader, Round, TermStart,
+};
 
 use crate::authors::AuthorSet;
 
@@ -20,7 +20,7 @@ pub struct Checkpoint {
     /// Blocks below this round are forgotten: `leader_round` less the depth of garbage collection.
     pub gc_round: Round,
     /// Blocks at or above `gc_round` that commits have output. Who leads next follows from them.
-    pub output: BTreeSet<BlockRef>,
+    pub output: PagedSet<BlockRef>,
 }
 
 impl Checkpoint {
@@ -35,7 +35,7 @@ impl Checkpoint {
             slot_round: of.round.next(),
             leader_round: of.round,
             gc_round: of.round,
-            output: BTreeSet::new(),
+            output: PagedSet::new(),
         }
     }
 

@@ -1,8 +1,8 @@
 //! The coin: which shares to combine when, and which members a coin draws.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use quorate_types::{Blake3, DomainTag, Round, Signature, SortedMap, Timestamp, ValidatorIndex};
+use quorate_types::{
+    Blake3, DomainTag, PagedMap, PagedSet, Round, Signature, SortedMap, Timestamp, ValidatorIndex,
+};
 
 use crate::patience::{Patience, Shares};
 use crate::shortage::Shortage;
@@ -78,7 +78,7 @@ pub(crate) struct Coins {
     quorum: usize,
     pub(crate) patience: Patience<Round>,
     pub(crate) shortage: Shortage,
-    rounds: BTreeMap<Round, CoinRound>,
+    rounds: PagedMap<Round, CoinRound>,
 }
 
 #[derive(Debug, Default)]
@@ -92,7 +92,7 @@ struct CoinRound {
     asked: SortedMap<ValidatorIndex, Signature>,
     /// Shares that members gave apart from their blocks: of each the first that was not found bad.
     apart: SortedMap<ValidatorIndex, Signature>,
-    bad: BTreeSet<(ValidatorIndex, Signature)>,
+    bad: PagedSet<(ValidatorIndex, Signature)>,
 }
 
 impl Coins {
@@ -101,7 +101,7 @@ impl Coins {
             quorum: quorum.into(),
             patience: Patience::new(size.into(), quorum.into()),
             shortage: Shortage::default(),
-            rounds: BTreeMap::new(),
+            rounds: PagedMap::new(),
         }
     }
 
@@ -240,7 +240,7 @@ mod tests {
             let order = leaders(&share(byte), 7, 7);
             assert_eq!(order, leaders(&share(byte), 7, 7));
             assert_eq!(order[..2], leaders(&share(byte), 7, 2));
-            assert_eq!(order.iter().collect::<BTreeSet<_>>().len(), 7);
+            assert_eq!(order.iter().collect::<PagedSet<_>>().len(), 7);
             heads[order[0].position()] += 1;
         }
         // 256 draws: 36.6 expected for each, standard deviation 5.6.

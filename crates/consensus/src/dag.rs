@@ -1,8 +1,8 @@
 //! The blocks held: all of whose parents are held too, or below the garbage-collection round.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use quorate_types::{BlockId, BlockRef, Round, Signature, Timestamp, ValidatorIndex};
+use quorate_types::{
+    BlockId, BlockRef, PagedMap, PagedSet, Round, Signature, Timestamp, ValidatorIndex,
+};
 
 use crate::authors::AuthorSet;
 use crate::rule::{Place, Rule, Supports, View};
@@ -44,9 +44,9 @@ pub(crate) struct Dag {
     rule: Rule,
     /// The round of the implicit blocks that the term begins with.
     start: Round,
-    rounds: BTreeMap<Round, RoundBlocks>,
+    rounds: PagedMap<Round, RoundBlocks>,
     /// By author, the rounds at which it has a block.
-    rounds_of: Vec<BTreeSet<Round>>,
+    rounds_of: Vec<PagedSet<Round>>,
     quorum_round: Round,
     gc_round: Round,
     held: usize,
@@ -59,8 +59,8 @@ impl Dag {
         Self {
             rule,
             start,
-            rounds: BTreeMap::new(),
-            rounds_of: vec![BTreeSet::new(); usize::from(rule.size)],
+            rounds: PagedMap::new(),
+            rounds_of: vec![PagedSet::new(); usize::from(rule.size)],
             quorum_round: start,
             gc_round,
             held: 0,

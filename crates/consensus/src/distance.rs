@@ -5,9 +5,7 @@
 //! sent would never be ordered. So rounds are paced by the distance of the farthest member that is alive, within a bound: one that
 //! is silent, or farther off than the bound can help, changes nothing.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{Round, Timestamp, ValidatorIndex};
+use quorate_types::{PagedMap, Round, Timestamp, ValidatorIndex};
 
 /// When rounds began here, and how much later each member's blocks of them came.
 #[derive(Debug)]
@@ -16,7 +14,7 @@ pub(crate) struct Distances {
     /// The longest interval between two rounds that this may ask for.
     interval_most: u64,
     /// When blocks of a quorum were here, for the rounds that matter.
-    begun: BTreeMap<Round, Timestamp>,
+    begun: PagedMap<Round, Timestamp>,
     /// By member.
     members: Vec<Option<Distance>>,
 }
@@ -43,7 +41,7 @@ impl Distances {
         Self {
             gc_depth,
             interval_most,
-            begun: BTreeMap::new(),
+            begun: PagedMap::new(),
             members: vec![None; usize::from(size)],
         }
     }
@@ -73,11 +71,8 @@ impl Distances {
             }
         }
         let reach = self.reach();
-        while let Some(entry) = self.begun.first_entry()
-            && now.micros_since(*entry.get()) > reach
-        {
-            entry.remove();
-        }
+        let is_old = |_: &Round, begun: &Timestamp| now.micros_since(*begun) > reach;
+        while self.begun.pop_first_if(is_old).is_some() {}
     }
 
     /// A member's own stream brought its block of `round`.

@@ -5,11 +5,11 @@ mod inventory;
 mod propose;
 mod receive;
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use quorate_types::{
-    BlockRef, Committee, Evidence, Height, Round, Signature, SignedHead, Timestamp, ValidatorIndex,
+    BlockRef, Committee, Evidence, Height, PagedSet, Round, Signature, SignedHead, Timestamp,
+    ValidatorIndex,
 };
 
 use crate::checkpoint::Checkpoint;
@@ -57,7 +57,7 @@ pub struct Consensus {
     /// Round of the last committed leader.
     leader_round: Round,
     /// Output blocks of the checkpoint that were not read back from the log yet.
-    restored_output: BTreeSet<BlockRef>,
+    restored_output: PagedSet<BlockRef>,
     proposer: Proposer,
     counters: Counters,
 }

@@ -1,8 +1,6 @@
 //! Which missing blocks to ask of whom, and when.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use quorate_types::{BlockRef, SortedMap, Timestamp, ValidatorIndex};
+use quorate_types::{BlockRef, PagedMap, PagedSet, SortedMap, Timestamp, ValidatorIndex};
 
 use crate::authors::AuthorSet;
 use crate::options::FetchOptions;
@@ -19,9 +17,9 @@ pub(crate) struct Fetcher {
     options: FetchOptions,
     me: ValidatorIndex,
     size: u16,
-    wanted: BTreeMap<BlockRef, Ask>,
+    wanted: PagedMap<BlockRef, Ask>,
     /// When to look at each wanted block again.
-    due: BTreeSet<(Timestamp, BlockRef)>,
+    due: PagedSet<(Timestamp, BlockRef)>,
     /// By author, how many blocks are being asked for on its behalf.
     in_flight: Vec<usize>,
     /// By author, until when blocks by suspects that were asked for on its behalf use up its rate.
@@ -53,8 +51,8 @@ impl Fetcher {
             options,
             me,
             size,
-            wanted: BTreeMap::new(),
-            due: BTreeSet::new(),
+            wanted: PagedMap::new(),
+            due: PagedSet::new(),
             in_flight: vec![0; usize::from(size)],
             suspects_until: vec![Timestamp(0); usize::from(size)],
         }

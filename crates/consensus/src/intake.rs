@@ -1,9 +1,9 @@
 //! Blocks on their way into the DAG: first blocks and twins, and blocks that wait for a parent. All of it is bounded.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_types::limits::BLOCK_BYTES_MAX;
-use quorate_types::{BlockId, BlockRef, Evidence, Round, SignedHead, ValidatorIndex};
+use quorate_types::{
+    BlockId, BlockRef, Evidence, PagedMap, PagedSet, Round, SignedHead, ValidatorIndex,
+};
 
 use crate::authors::AuthorSet;
 use crate::dag::lowest_at;
@@ -20,14 +20,14 @@ pub(crate) struct Intake {
     twins_per_author_max: usize,
     twins_bytes_per_author_max: usize,
     /// The first block seen of each slot, held or not, and whether a second was.
-    slots: BTreeMap<(Round, ValidatorIndex), FirstSeen>,
+    slots: PagedMap<(Round, ValidatorIndex), FirstSeen>,
     /// Second blocks of a slot that no waiting block references.
-    twins: BTreeMap<BlockRef, VerifiedBlock>,
+    twins: PagedMap<BlockRef, VerifiedBlock>,
     twins_of: Vec<TwinsOf>,
-    waiting: BTreeMap<BlockRef, Waiting>,
+    waiting: PagedMap<BlockRef, Waiting>,
     waiting_of: Vec<WaitingOf>,
     /// Every block that is not held and that a waiting block has as a parent.
-    awaited: BTreeMap<BlockRef, Awaited>,
+    awaited: PagedMap<BlockRef, Awaited>,
 }
 
 #[derive(Debug)]
@@ -53,7 +53,7 @@ struct TwinsOf {
 #[derive(Debug, Default)]
 struct Awaited {
     /// The waiting blocks that have it as a parent.
-    dependents: BTreeSet<BlockRef>,
+    dependents: PagedSet<BlockRef>,
     /// Their authors, and those of all that wait for them in turn. It only grows, which bounds what keeping it costs: some
     /// author may stay in it whose blocks were given up since.
     authors: AuthorSet,
@@ -62,7 +62,7 @@ struct Awaited {
 /// The waiting blocks that one author is charged with.
 #[derive(Clone, Debug, Default)]
 struct WaitingOf {
-    blocks: BTreeSet<BlockRef>,
+    blocks: PagedSet<BlockRef>,
     bytes: usize,
 }
 
@@ -112,12 +112,12 @@ impl Intake {
             pending_bytes_per_author_max: (options.pending_bytes_max / size).max(largest),
             twins_per_author_max: (options.twins_seen_max / size).max(1),
             twins_bytes_per_author_max: (options.twins_bytes_max / size).max(largest),
-            slots: BTreeMap::new(),
-            twins: BTreeMap::new(),
+            slots: PagedMap::new(),
+            twins: PagedMap::new(),
             twins_of: vec![TwinsOf::default(); size],
-            waiting: BTreeMap::new(),
+            waiting: PagedMap::new(),
             waiting_of: vec![WaitingOf::default(); size],
-            awaited: BTreeMap::new(),
+            awaited: PagedMap::new(),
         }
     }
 

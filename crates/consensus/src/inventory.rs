@@ -3,9 +3,7 @@
 //! Fetching parents finds what some block references. Members may hold more that matters: the block by which one has made a commit
 //! that the others have not, or the newest ones, for which there was no room here when they came.
 
-use std::collections::BTreeSet;
-
-use quorate_types::{BlockRef, Round, Timestamp, ValidatorIndex};
+use quorate_types::{BlockRef, PagedSet, Round, Timestamp, ValidatorIndex};
 
 use crate::dag::lowest_at;
 
@@ -55,7 +53,7 @@ struct Inventory {
     /// Whether a question has no answer yet.
     is_open: bool,
     /// Its blocks that were asked for and have not come; at most [`INVENTORY_MAX`].
-    asked: BTreeSet<BlockRef>,
+    asked: PagedSet<BlockRef>,
     /// Whether one of them may still be a twin.
     may_twin: bool,
 }

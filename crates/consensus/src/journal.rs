@@ -1,8 +1,7 @@
 //! What was decided about slots: counted, and for tests also looked up.
 
 #[cfg(any(test, feature = "test-utils"))]
-use std::collections::BTreeMap;
-
+use quorate_types::PagedMap;
 use quorate_types::{Round, ValidatorIndex};
 
 use crate::rule::Decision;
@@ -17,7 +16,7 @@ const LOOKED_BACK_AT: usize = 4096;
 pub(crate) struct Journal {
     decided: Decided,
     #[cfg(any(test, feature = "test-utils"))]
-    last: BTreeMap<(Round, ValidatorIndex), (Decision, bool)>,
+    last: PagedMap<(Round, ValidatorIndex), (Decision, bool)>,
 }
 
 impl Journal {

@@ -1,9 +1,7 @@
 //! Which members' shares to combine, and how long to wait for those of others.
 
-use std::collections::BTreeSet;
-
 use quorate_crypto::agreement_counts;
-use quorate_types::{Signature, SortedSet, Timestamp, ValidatorIndex};
+use quorate_types::{PagedSet, Signature, SortedSet, Timestamp, ValidatorIndex};
 
 /// Shares of one message, one a member, of which a signature is to be made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,7 +60,7 @@ pub struct Patience<K> {
     liars: SortedSet<ValidatorIndex>,
     /// How long a quorum of others is waited for before a liar's share is tried.
     grace_micros: u64,
-    due: BTreeSet<(Timestamp, K)>,
+    due: PagedSet<(Timestamp, K)>,
 }
 
 /// Longest wait, in microseconds: some rounds of ten members that share two processors.
@@ -92,7 +90,7 @@ impl<K: Copy + Ord> Patience<K> {
             in_vain: 0,
             liars: SortedSet::new(),
             grace_micros: 0,
-            due: BTreeSet::new(),
+            due: PagedSet::new(),
         }
     }
 

@@ -3,9 +3,7 @@
 //! Everything here is a pure function of a [`View`] of the DAG. Names and rounds are those of AG5 to AG7: a slot is
 //! skipped when a quorum supports *no* block of it, and its anchor stands at least w rounds above it.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use quorate_types::{Round, SortedMap, ValidatorIndex};
+use quorate_types::{PagedMap, PagedSet, Round, SortedMap, ValidatorIndex};
 
 use crate::authors::AuthorSet;
 #[cfg(any(test, feature = "mutants"))]
@@ -162,7 +160,7 @@ impl Rule {
         round: Round,
         author: ValidatorIndex,
     ) -> Option<Place> {
-        let mut votes: BTreeMap<Place, u16> = BTreeMap::new();
+        let mut votes: PagedMap<Place, u16> = PagedMap::new();
         let voters = view
             .parents(block)
             .iter()
@@ -224,7 +222,7 @@ impl Rule {
     ) -> Decision {
         let certify = self.certify_round(round);
         // With the anchor where it belongs it is above the certify round; a misplaced one stands in for its ancestors.
-        let mut layer = BTreeSet::from([anchor]);
+        let mut layer = PagedSet::from([anchor]);
         while let Some(block) = layer.pop_last() {
             if block.round > certify {
                 let parents = view.parents(block).iter();

@@ -1,8 +1,6 @@
 //! Rounds whose coins lack shares, and when to ask which members for theirs.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{Round, SortedSet, Timestamp, ValidatorIndex};
+use quorate_types::{PagedMap, Round, SortedSet, Timestamp, ValidatorIndex};
 
 /// Most rounds in one request: an answer takes so many signatures.
 pub const COIN_SHARES_MAX: usize = 128;
@@ -15,7 +13,7 @@ const PAUSE: u64 = 100_000;
 /// blocks.
 #[derive(Debug, Default)]
 pub(crate) struct Shortage {
-    rounds: BTreeMap<Round, Short>,
+    rounds: PagedMap<Round, Short>,
     /// The lowest round of the last request, while it is short.
     asked: Option<Round>,
     not_before: Timestamp,

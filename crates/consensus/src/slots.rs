@@ -8,9 +8,9 @@
 //!
 //! A block is counted once, when it is accepted, against what its parents were counted as.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
-use quorate_types::{Round, ValidatorIndex};
+use quorate_types::{PagedSet, Round, ValidatorIndex};
 
 use crate::authors::AuthorSet;
 use crate::journal::Journal;
@@ -283,7 +283,7 @@ impl Slots {
     fn ancestors<V: View>(&self, view: &V, block: Place) -> Vec<Blocks> {
         let rounds = usize::try_from(block.round.0 - self.round.0).expect("rounds are held");
         let mut found = vec![Blocks::default(); rounds + 1];
-        let mut open = BTreeSet::from([block]);
+        let mut open = PagedSet::from([block]);
         while let Some(block) = open.pop_last() {
             let at = usize::try_from(block.round.0 - self.round.0).expect("it is no higher");
             found[at].insert(block);

@@ -1,11 +1,11 @@
 //! One channel's two ends: what this shard says to a peer, and how far it is with what the peer says (SH11).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use quorate_types::{
     CodecError, Decode, Encode, Epoch, Hash32, Height, MerkleTree, Mmr, MmrError, Peaks, Reader,
-    ShardId,
+    ShardId, SortedMap,
 };
 
 use crate::message::{Body, Credit, Message, Parcel};
@@ -265,7 +265,7 @@ pub(crate) struct Inbox {
 
 /// When each of a peer's committees certified: from its first height up to the one before the next committee's.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Terms(BTreeMap<Epoch, Height>);
+pub(crate) struct Terms(SortedMap<Epoch, Height>);
 
 /// How many of a peer's terms are remembered. A channel's root has all that came before in it, so old terms are needed only
 /// until relayers have the first certificate of the next.
@@ -311,11 +311,11 @@ pub enum TermError {
 }
 
 impl Terms {
-    pub(crate) const fn of(known: BTreeMap<Epoch, Height>) -> Self {
+    pub(crate) const fn of(known: SortedMap<Epoch, Height>) -> Self {
         Self(known)
     }
 
-    pub(crate) const fn known(&self) -> &BTreeMap<Epoch, Height> {
+    pub(crate) const fn known(&self) -> &SortedMap<Epoch, Height> {
         &self.0
     }
 

@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_types::{
-    AccountId, AssetId, Encode, Epoch, Hash32, Height, MerkleProof, MerkleTree, ShardId, SortedMap,
+    AccountId, AssetId, Encode, Epoch, Hash32, Height, MerkleProof, MerkleTree, PagedMap, ShardId,
+    SortedMap,
 };
 
 use crate::accounts::Accounts;
@@ -55,7 +56,7 @@ pub struct Crossing {
     participations: Tracked<(ShardId, AtomicId), Participation>,
     decidings: Tracked<AtomicId, Deciding>,
     /// Credits of transfers since the last seal, by where they go.
-    unsealed: BTreeMap<credits::Heading, Vec<Credit>>,
+    unsealed: PagedMap<credits::Heading, Vec<Credit>>,
     /// Credits above a cap, by message.
     waiting: Tracked<credits::Place, credits::Arrived>,
     /// Credits to accounts that are missing.
@@ -217,7 +218,7 @@ impl Crossing {
             written: Aside::default(),
             participations: Tracked::default(),
             decidings: Tracked::default(),
-            unsealed: BTreeMap::new(),
+            unsealed: PagedMap::new(),
             waiting: Tracked::default(),
             suspended: Tracked::default(),
             inflow: Tracked::default(),

@@ -1,6 +1,7 @@
 //! Maps that remember what was changed in them, so that only that is written to the state tree.
 
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_types::{PagedMap, PagedSet};
+
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 
@@ -23,33 +24,33 @@ impl<T> Hash for Aside<T> {
 /// A map that notes which keys were written or removed. Reading goes through to the map.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Tracked<K, V> {
-    map: BTreeMap<K, V>,
-    touched: Aside<BTreeSet<K>>,
+    map: PagedMap<K, V>,
+    touched: Aside<PagedSet<K>>,
 }
 
 impl<K, V> Default for Tracked<K, V> {
     fn default() -> Self {
         Self {
-            map: BTreeMap::new(),
-            touched: Aside(BTreeSet::new()),
+            map: PagedMap::new(),
+            touched: Aside(PagedSet::new()),
         }
     }
 }
 
 impl<K, V> Deref for Tracked<K, V> {
-    type Target = BTreeMap<K, V>;
+    type Target = PagedMap<K, V>;
 
-    fn deref(&self) -> &BTreeMap<K, V> {
+    fn deref(&self) -> &PagedMap<K, V> {
         &self.map
     }
 }
 
 impl<K: Ord + Copy, V> Tracked<K, V> {
     /// What a restart read: nothing of it needs writing.
-    pub(crate) const fn stored(map: BTreeMap<K, V>) -> Self {
+    pub(crate) const fn stored(map: PagedMap<K, V>) -> Self {
         Self {
             map,
-            touched: Aside(BTreeSet::new()),
+            touched: Aside(PagedSet::new()),
         }
     }
 
@@ -95,14 +96,14 @@ impl<K: Ord + Copy, V> Tracked<K, V> {
     }
 
     /// The keys that were written or removed since this was last asked, ascending.
-    pub(crate) fn take_touched(&mut self) -> BTreeSet<K> {
+    pub(crate) fn take_touched(&mut self) -> PagedSet<K> {
         std::mem::take(&mut self.touched.0)
     }
 }
 
 impl<K: Ord + Copy, V> FromIterator<(K, V)> for Tracked<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
-        let map: BTreeMap<K, V> = entries.into_iter().collect();
+        let map: PagedMap<K, V> = entries.into_iter().collect();
         let touched = Aside(map.keys().copied().collect());
         Self { map, touched }
     }

@@ -1,10 +1,9 @@
 //! Atomic transactions: what they say (SH14).
 
-use std::collections::BTreeSet;
-
 use quorate_types::{
     AccountId, AssetId, Blake3, ChainId, CodecError, Decode, DomainTag, Encode, Epoch, Hash32,
-    IdentityKey, IdentitySignature, Reader, ShardId, codec_struct, encode_list, require_ascending,
+    IdentityKey, IdentitySignature, PagedSet, Reader, ShardId, codec_struct, encode_list,
+    require_ascending,
 };
 
 use crate::limits::{
@@ -242,7 +241,7 @@ impl AtomicTransaction {
 
     /// The owners of all debited accounts, and of those that the operation is about, ascending: those who sign.
     #[must_use]
-    pub fn owners(&self) -> BTreeSet<IdentityKey> {
+    pub fn owners(&self) -> PagedSet<IdentityKey> {
         let debits = self.participants.iter().flat_map(|part| &part.debits);
         let parties = self.operation.iter().flat_map(|of| &of.parties);
         let owners = debits.map(|debit| debit.owner);

@@ -5,14 +5,13 @@
 
 mod admission;
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use quorate_beacon::{Beacon, BeaconError, CryptoVerifier, Founding, Operation};
 use quorate_crypto::identity;
 use quorate_types::{
-    Commit, Decode, Encode, EpochRecordHash, Genesis, Height, NextCommittee, Outcome, Receipt,
-    RejectCode, RulesNumber, ShardId, StateKey, TransactionId,
+    Commit, Decode, Encode, EpochRecordHash, Genesis, Height, NextCommittee, Outcome, PagedMap,
+    Receipt, RejectCode, RulesNumber, ShardId, StateKey, TransactionId,
 };
 
 use crate::duties::vacant::founded;
@@ -149,7 +148,7 @@ impl SharedBeacon {
             ..Executed::default()
         };
         if changed {
-            let mut entries: BTreeMap<StateKey, Entry> = before
+            let mut entries: PagedMap<StateKey, Entry> = before
                 .beacon_pieces()
                 .map(|(key, _)| (key, piece(key, &[])))
                 .collect();

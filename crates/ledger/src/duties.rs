@@ -14,7 +14,6 @@ mod staged;
 pub mod vacant;
 pub(crate) mod work;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_crypto::identity;
@@ -22,8 +21,8 @@ use quorate_dkg::{Keys, check_address};
 use quorate_types::limits::{COMMITTEE_MAX, COMMITTEE_MIN};
 use quorate_types::{
     CeremonyId, Committee, Deal, Decode, DomainTag, Duty, Encode, Enrol, Epoch, Height,
-    IdentityKey, Member, Ready, RejectCode, RulesNumber, Seats, Sha256, SortedMap, StateKey, Stop,
-    TermStart, ValidatorIndex,
+    IdentityKey, Member, PagedMap, PagedSet, Ready, RejectCode, RulesNumber, Seats, Sha256,
+    SortedMap, StateKey, Stop, TermStart, ValidatorIndex,
 };
 
 use self::going_on::{Looked, look, require_signed};
@@ -51,7 +50,7 @@ pub(crate) struct Duties<'a> {
     state: &'a Snapshot,
     sitting: Committee,
     start: TermStart,
-    changed: BTreeMap<u32, Option<Arc<[u8]>>>,
+    changed: PagedMap<u32, Option<Arc<[u8]>>>,
     /// On the beacon's chain: shards where nobody sits.
     vacancies: Vec<Vacancy<'a>>,
     /// Shards that have stopped, as this commit hears.
@@ -90,7 +89,7 @@ impl<'a> Duties<'a> {
             sitting: state.known_committee()?,
             state,
             start,
-            changed: BTreeMap::new(),
+            changed: PagedMap::new(),
             vacancies: Vacancy::all(state, start.height),
             stopped: Vec::new(),
             asked: is_looked_at(start.height),
@@ -184,7 +183,7 @@ impl<'a> Duties<'a> {
             return Ok(());
         }
         let size = u16::try_from(seats.len()).unwrap_or(u16::MAX);
-        let distinct: BTreeSet<_> = seats.iter().collect();
+        let distinct: PagedSet<_> = seats.iter().collect();
         if !(COMMITTEE_MIN..=COMMITTEE_MAX).contains(&size) || distinct.len() < seats.len() {
             return Err(RejectCode::BadEncoding);
         }

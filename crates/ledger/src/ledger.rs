@@ -5,15 +5,14 @@ mod refounding;
 mod run;
 mod time;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_crossing::{Crossing, Event, Sealed};
 use quorate_settlement::Market;
 use quorate_types::{
     BlockId, Commit, Committee, CommitteeHash, Epoch, EpochRecordHash, Execution as Mode, Genesis,
-    Hash32, Header, HeaderHash, Height, MerkleProof, MerkleTree, Peaks, Receipt, Round, StateKey,
-    ValidatorIndex, blocks_root, merkle_root,
+    Hash32, Header, HeaderHash, Height, MerkleProof, MerkleTree, PagedMap, PagedSet, Peaks,
+    Receipt, Round, StateKey, ValidatorIndex, blocks_root, merkle_root,
 };
 
 use self::genesis::{Engines, genesis_state};
@@ -164,7 +163,7 @@ impl Ledger {
             });
         }
         let (mut values, mut engines) = genesis_state(genesis)?;
-        let mut seen = BTreeSet::new();
+        let mut seen = PagedSet::new();
         for (key, bytes) in entries {
             if !seen.insert(key) {
                 return Err(LedgerError::Duplicate { key: Box::new(key) });
@@ -462,7 +461,7 @@ fn load(
     rules: Arc<Rules>,
     height: Height,
     history: Peaks,
-    entries: BTreeMap<StateKey, Entry>,
+    entries: PagedMap<StateKey, Entry>,
 ) -> Snapshot {
     let history = Arc::new(history);
     let encoded: Vec<Vec<u8>> = entries.values().map(Entry::to_bytes).collect();

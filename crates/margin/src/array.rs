@@ -14,10 +14,9 @@
 //! - A future is worth the forward and a perpetual the price: the whole of it, since what was paid stands in cash.
 //! - With no slice left an instrument is worth its payoff at the node's price.
 
-use alloc::collections::BTreeMap;
-use alloc::collections::btree_map::Entry;
 use alloc::vec::Vec;
 
+use quorate_types::SortedMap;
 use thiserror::Error;
 
 use crate::black76::{DEVIATION_LIMIT, FORWARD_LIMIT, OptionKind, option_pair};
@@ -89,15 +88,11 @@ pub fn risk_arrays(
 ) -> Result<Vec<Result<RiskArray, ArrayError>>, ArrayError> {
     let centre = grid.centre(market.price())?;
     let prices = grid.prices_around(centre)?;
-    let mut expiries = BTreeMap::new();
+    let mut expiries = SortedMap::new();
     let arrays = contracts.iter().map(|contract| {
-        let expiry = match expiries.entry(contract.terms().expiry_ms()) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => {
-                let expiry = Expiry::new(market, *entry.key(), &prices);
-                entry.insert(expiry)
-            }
-        };
+        let expiry_ms = contract.terms().expiry_ms();
+        let expiry = expiries.entry(expiry_ms);
+        let expiry = expiry.or_insert_with(|| Expiry::new(market, expiry_ms, &prices));
         let expiry = expiry.as_ref().map_err(|error| *error)?;
         Ok(expiry.array(*contract, centre, market.volatility_factors()))
     });

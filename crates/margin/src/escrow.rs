@@ -20,12 +20,10 @@
 //! While V_s grows by V_s(fill), b_s changes by at most V_s(fill) - slope, and A grows by at most the slope: so a fill
 //! within its line never lowers the account's surplus, whichever other lanes and lines are in use.
 
-use alloc::collections::BTreeMap;
-use alloc::collections::btree_map::Entry;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use quorate_types::{FeedId, InstrumentId};
+use quorate_types::{FeedId, InstrumentId, PagedMap};
 
 use crate::lane::{LaneScan, Legs, Side, ValuedChange, find_legs};
 use crate::portfolio::{CASH_LIMIT, Change, MarginError, Portfolio, index_of, within};
@@ -94,8 +92,8 @@ pub enum EscrowError {
 pub struct Escrow {
     table: Arc<ScenarioTable>,
     total: Total,
-    lanes: BTreeMap<LaneId, Pending>,
-    budgets: BTreeMap<BudgetId, Budget>,
+    lanes: PagedMap<LaneId, Pending>,
+    budgets: PagedMap<BudgetId, Budget>,
 }
 
 #[derive(Clone, Debug)]
@@ -125,8 +123,8 @@ impl Escrow {
         Ok(Self {
             table,
             total,
-            lanes: BTreeMap::new(),
-            budgets: BTreeMap::new(),
+            lanes: PagedMap::new(),
+            budgets: PagedMap::new(),
         })
     }
 
@@ -192,18 +190,17 @@ impl Escrow {
     /// As [`preview`](Self::preview).
     pub fn push(&mut self, lane: LaneId, change: Change) -> Result<i128, EscrowError> {
         let (scan, surplus) = self.extended(lane, &change)?;
-        match self.lanes.entry(lane) {
-            Entry::Occupied(entry) => {
-                let pending = entry.into_mut();
+        match self.lanes.get_mut(&lane) {
+            Some(pending) => {
                 self.total
                     .replace(&self.table, Some(&pending.scan), Some(&scan));
                 pending.changes.push(change);
                 pending.scan = scan;
             }
-            Entry::Vacant(entry) => {
+            None => {
                 self.total.replace(&self.table, None, Some(&scan));
                 let changes = alloc::vec![change];
-                entry.insert(Pending { changes, scan });
+                self.lanes.insert(lane, Pending { changes, scan });
             }
         }
         Ok(surplus)

@@ -36,12 +36,12 @@ mod transfer;
 mod venue;
 mod worth;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_types::{
-    AccountId, AssetId, ChainId, FeedId, Hash32, InstrumentId, RejectCode, RulesNumber, ShardId,
-    SortedMap, ThresholdKey,
+    AccountId, AssetId, ChainId, FeedId, Hash32, InstrumentId, PagedMap, PagedSet, RejectCode,
+    RulesNumber, ShardId, SortedMap, ThresholdKey,
 };
 
 use crate::applied::{Applied, Context, Event};
@@ -90,24 +90,24 @@ pub struct Market {
     parameters: ParameterState,
     assets: SortedMap<AssetId, Asset>,
     feeds: Arc<SortedMap<FeedId, Feed>>,
-    instruments: Arc<BTreeMap<InstrumentId, Instrument>>,
+    instruments: Arc<PagedMap<InstrumentId, Instrument>>,
     accounts: Accounts,
-    sources: BTreeMap<u32, u64>,
-    orders: BTreeMap<Hash32, OrderFill>,
-    budgets: BTreeMap<BudgetKey, Budget>,
-    doubts: BTreeMap<Hash32, Doubt>,
-    decisions: BTreeMap<Hash32, Decision>,
+    sources: PagedMap<u32, u64>,
+    orders: PagedMap<Hash32, OrderFill>,
+    budgets: PagedMap<BudgetKey, Budget>,
+    doubts: PagedMap<Hash32, Doubt>,
+    decisions: PagedMap<Hash32, Decision>,
     ethereum: Option<Box<Ethereum>>,
-    cancels: BTreeMap<OrdersKey, Cancels>,
-    holds: BTreeMap<AccountId, Holds>,
+    cancels: PagedMap<OrdersKey, Cancels>,
+    holds: PagedMap<AccountId, Holds>,
     /// Derived from the rest, like all below: risk arrays, marks and tables.
     prices: Arc<Prices>,
     /// Who holds what.
-    holders: BTreeSet<(InstrumentId, AccountId)>,
+    holders: PagedSet<(InstrumentId, AccountId)>,
     /// What is forgotten once its time is over.
-    timers: BTreeSet<(Expiry, Timer)>,
+    timers: PagedSet<(Expiry, Timer)>,
     /// Whose doubts are whose.
-    doubts_of: BTreeSet<(AccountId, Hash32)>,
+    doubts_of: PagedSet<(AccountId, Hash32)>,
     /// What is held on all accounts.
     held: BTreeMap<AssetId, u128>,
     /// What to restore if the operation under way is rejected.
@@ -125,7 +125,7 @@ pub struct Market {
     )]
     spares: Vec<Box<Account>>,
     /// Entries that changed since they were last taken, besides accounts.
-    dirty: BTreeSet<EntryKey>,
+    dirty: PagedSet<EntryKey>,
     /// Accounts that did, each once.
     dirty_accounts: Vec<AccountId>,
     events: Vec<Event>,
@@ -477,7 +477,7 @@ impl Market {
             self.dirty.insert(EntryKey::Parameters);
         }
         let now_ms = self.clock.now_ms;
-        for (id, instrument) in Arc::make_mut(&mut self.instruments) {
+        for (id, instrument) in Arc::make_mut(&mut self.instruments).iter_mut() {
             let life = match instrument.life {
                 Life::Listed | Life::Trading if is_over(instrument, now_ms) => Life::Expired,
                 Life::Listed if instrument.trading_from_ms <= now_ms => Life::Trading,

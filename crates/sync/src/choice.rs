@@ -6,9 +6,7 @@
 //! Nor does it prove that others have the certificates below it: a liar can make them of others' shares and keep them. Who joins
 //! signs none of those heights, and they may need its share. So f + 1 must have come as far as the point.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{Height, ValidatorIndex};
+use quorate_types::{Height, PagedMap, ValidatorIndex};
 
 use crate::point::{Place, Point};
 
@@ -28,9 +26,9 @@ pub struct Offer {
 pub struct Choice {
     faults: usize,
     start: Height,
-    offers: BTreeMap<Height, Offer>,
+    offers: PagedMap<Height, Offer>,
     /// How far each peer says it has come.
-    claims: BTreeMap<ValidatorIndex, Height>,
+    claims: PagedMap<ValidatorIndex, Height>,
 }
 
 impl Choice {
@@ -40,8 +38,8 @@ impl Choice {
         Self {
             faults,
             start,
-            offers: BTreeMap::new(),
-            claims: BTreeMap::new(),
+            offers: PagedMap::new(),
+            claims: PagedMap::new(),
         }
     }
 

@@ -1,10 +1,9 @@
 //! The state, chunk by chunk, from several peers at once.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_ledger::{ChunkError, KeyRange, StateChunk};
-use quorate_types::{CodecError, Decode, Hash32, SortedMap, ValidatorIndex};
+use quorate_types::{CodecError, Decode, Hash32, PagedMap, PagedSet, SortedMap, ValidatorIndex};
 
 /// Parts that the state is split into for several peers, once the first chunk shows that it is large.
 const PARTS: u8 = 16;
@@ -47,8 +46,8 @@ struct Peer {
 pub struct Download {
     root: Hash32,
     /// What is missing: disjoint ranges, first key hash to last.
-    missing: BTreeMap<Hash32, Hash32>,
-    asked: BTreeMap<Hash32, ValidatorIndex>,
+    missing: PagedMap<Hash32, Hash32>,
+    asked: PagedMap<Hash32, ValidatorIndex>,
     peers: SortedMap<ValidatorIndex, Peer>,
     split: bool,
     #[cfg(any(test, feature = "mutants"))]
@@ -66,8 +65,8 @@ impl Download {
         let all = KeyRange::ALL;
         let mut download = Self {
             root,
-            missing: BTreeMap::from([(all.first, all.last)]),
-            asked: BTreeMap::new(),
+            missing: PagedMap::from([(all.first, all.last)]),
+            asked: PagedMap::new(),
             peers: SortedMap::new(),
             split: false,
             #[cfg(any(test, feature = "mutants"))]
@@ -232,7 +231,7 @@ impl Download {
                 self.missing.insert(after(&range.last), last);
             }
         }
-        let missing: BTreeSet<Hash32> = self.missing.keys().copied().collect();
+        let missing: PagedSet<Hash32> = self.missing.keys().copied().collect();
         let gone = self
             .asked
             .iter()

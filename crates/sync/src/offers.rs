@@ -4,11 +4,12 @@
 //! blocks a point's tail names are remembered. All of it lives in memory. What a restart begins with is a point as well, if the commits
 //! of its tail were stored with it: the committee may need somebody who can only join there.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_ledger::{Execution, Snapshot};
-use quorate_types::{Commit, Header, Height, Round, TermStart, Timestamp, ValidatorIndex};
+use quorate_types::{
+    Commit, Header, Height, PagedMap, Round, TermStart, Timestamp, ValidatorIndex,
+};
 
 use crate::tail::CommitRecord;
 
@@ -28,10 +29,10 @@ pub struct Offers {
     /// Heights between two points.
     interval: u64,
     /// The commits of the points' tails and of the newest height's.
-    commits: BTreeMap<Height, Arc<CommitRecord>>,
-    points: BTreeMap<Height, Point>,
+    commits: PagedMap<Height, Arc<CommitRecord>>,
+    points: PagedMap<Height, Point>,
     /// The point that each member last asked for, and when.
-    used: BTreeMap<ValidatorIndex, (Height, Timestamp)>,
+    used: PagedMap<ValidatorIndex, (Height, Timestamp)>,
 }
 
 #[derive(Debug)]
@@ -49,9 +50,9 @@ impl Offers {
             gc_depth,
             start,
             interval,
-            commits: BTreeMap::new(),
-            points: BTreeMap::new(),
-            used: BTreeMap::new(),
+            commits: PagedMap::new(),
+            points: PagedMap::new(),
+            used: PagedMap::new(),
         }
     }
 

@@ -1,12 +1,10 @@
 //! The commits below a point whose blocks agreement may still meet.
 
-use std::collections::BTreeSet;
-
 use quorate_consensus::Checkpoint;
 use quorate_types::limits::COMMIT_BLOCKS_MAX;
 use quorate_types::{
-    BlockRef, CodecError, Decode, Encode, Header, HeaderHash, Height, Reader, Round, blocks_root,
-    encode_list,
+    BlockRef, CodecError, Decode, Encode, Header, HeaderHash, Height, PagedSet, Reader, Round,
+    blocks_root, encode_list,
 };
 
 use crate::point::Place;
@@ -30,7 +28,7 @@ pub struct Tail {
     /// The hash that the next record's header must have.
     expected: HeaderHash,
     next: Height,
-    output: BTreeSet<BlockRef>,
+    output: PagedSet<BlockRef>,
     /// All that was taken, as far as it was verified.
     records: Vec<CommitRecord>,
     complete: bool,
@@ -63,7 +61,7 @@ impl Tail {
         Self {
             expected: place.header.hash(),
             next: place.header.height,
-            output: BTreeSet::new(),
+            output: PagedSet::new(),
             records: Vec::new(),
             // Nothing of an earlier term matters.
             complete: place.header.height <= place.start,

@@ -1,12 +1,11 @@
 //! Proofs of a market's withdrawals. The money has left the state, and a vault pays for the proof alone: so they outlive all other
 //! receipts, and who joins fetches them.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use quorate_types::{
     CodecError, Decode, Encode, Header, Height, MarketEvent, MerkleProof, MerkleTree, Outcome,
-    Reader, Receipt,
+    PagedMap, Reader, Receipt,
 };
 
 /// The receipt of a withdrawal, with its way to a header.
@@ -108,7 +107,7 @@ impl Decode for Withdrawal {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MissingWithdrawals {
     /// The first number of each gap, under the one after its last.
-    gaps: BTreeMap<u64, u64>,
+    gaps: PagedMap<u64, u64>,
 }
 
 impl MissingWithdrawals {

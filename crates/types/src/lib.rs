@@ -40,6 +40,7 @@ mod merkle;
 mod mmr;
 mod network;
 mod next_committee;
+mod paged;
 mod proof_bundle;
 mod randomness;
 mod receipt;
@@ -83,6 +84,7 @@ pub use merkle::{MerklePath, MerkleProof, MerkleTree, merkle_root};
 pub use mmr::{Mmr, MmrError, Peaks, RangeProof, STORED_LEVEL_MIN, Subtree, Subtrees};
 pub use network::{Network, NetworkError, NetworkShard};
 pub use next_committee::{Consent, Consenting, NextCommittee, Sitting};
+pub use paged::{IntoPagedEntries, PagedEntries, PagedEntry, PagedMap, PagedSet};
 pub use proof_bundle::{
     BeaconCertificate, Claim, EpochProof, KeySource, NewestHead, PastHead, ProofBundle,
 };

@@ -2,7 +2,7 @@
 //!
 //! They answer as `BTreeMap` and `BTreeSet` do, in the same order, are copied in one piece, and are a fraction of the code for
 //! each type of entry. Adding or removing an entry moves all behind it, so they are for what a committee, the shards or
-//! the assets bound. What grows with accounts or transactions belongs into a tree.
+//! the assets bound. What grows with accounts or transactions belongs into a [`PagedMap`](crate::PagedMap).
 
 mod map;
 mod search;

@@ -1,8 +1,6 @@
 //! What binds a validator beyond a point that it syncs to.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{HeaderHash, Height, Round, ValidatorIndex};
+use quorate_types::{HeaderHash, Height, PagedMap, Round, ValidatorIndex};
 
 use crate::record::{Logged, Record};
 
@@ -14,7 +12,7 @@ pub struct Carried {
     /// The highest round that it must not propose at again.
     past: Round,
     lost: bool,
-    votes: BTreeMap<Height, HeaderHash>,
+    votes: PagedMap<Height, HeaderHash>,
 }
 
 impl Carried {
@@ -25,7 +23,7 @@ impl Carried {
             me,
             past: Round(0),
             lost: false,
-            votes: BTreeMap::new(),
+            votes: PagedMap::new(),
         }
     }
 

@@ -8,12 +8,10 @@
 //! finished certificates instead of shares to whoever comes back. A certificate, or q shares, for a header other than the own one means that
 //! the committee has failed its assumption or this machine computes wrongly: [`Finality`] reports it and stops.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_consensus::Patience;
 use quorate_types::{
-    Certificate, Evidence, FinalityShare, Header, HeaderHash, Height, Signature, SortedMap,
-    Timestamp, ValidatorIndex,
+    Certificate, Evidence, FinalityShare, Header, HeaderHash, Height, PagedMap, PagedSet,
+    Signature, SortedMap, Timestamp, ValidatorIndex,
 };
 
 use crate::job::Job;
@@ -77,13 +75,13 @@ pub(crate) struct Finality {
     patience: Patience<Height>,
     certified: Height,
     executed: Height,
-    slots: BTreeMap<Height, Slot>,
+    slots: PagedMap<Height, Slot>,
     /// Heights of which something was heard since a batch last looked at them.
-    changed: BTreeSet<Height>,
+    changed: PagedSet<Height>,
     /// Since when a batch is under way, and the fewest shares that something in it rests on.
     busy: Option<(Timestamp, usize)>,
     /// What was looked at and does not verify: the same peer's next word of that kind for that height is not heard.
-    convicted: BTreeSet<(Height, ValidatorIndex, Said)>,
+    convicted: PagedSet<(Height, ValidatorIndex, Said)>,
 }
 
 impl Finality {
@@ -119,10 +117,10 @@ impl Finality {
             patience: Patience::new(members, quorum),
             certified,
             executed: certified,
-            slots: BTreeMap::new(),
-            changed: BTreeSet::new(),
+            slots: PagedMap::new(),
+            changed: PagedSet::new(),
             busy: None,
-            convicted: BTreeSet::new(),
+            convicted: PagedSet::new(),
         }
     }
 
@@ -275,11 +273,9 @@ impl Finality {
 
     /// Hands out what is certified, as far as there is no gap.
     fn emit_certificates(&mut self, out: &mut Vec<Effect>) {
-        while let Some(entry) = self.slots.first_entry() {
-            if *entry.key() != self.certified.next() || entry.get().signature.is_none() {
-                break;
-            }
-            let slot = entry.remove();
+        while let Some((_, slot)) = self.slots.pop_first_if(|height, slot| {
+            *height == self.certified.next() && slot.signature.is_some()
+        }) {
             self.certified = self.certified.next();
             if let (Some((_, header)), Some(signature)) = (slot.header, slot.signature) {
                 out.push(Effect::Certified(Box::new(Certificate {

@@ -1,8 +1,6 @@
 //! How far execution and finality lag behind agreement, and how own blocks wait for them.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{Height, Timestamp};
+use quorate_types::{Height, PagedMap, Timestamp};
 
 /// What a commit counts for at most, in microseconds: a disk that was full for minutes must not slow blocks for long.
 const MICROS_MAX: u64 = 100_000;
@@ -32,7 +30,7 @@ pub(crate) const fn pause(uncertified: u64) -> u64 {
 #[derive(Debug, Default)]
 pub(crate) struct Lag {
     /// Commits that are not executed yet.
-    handed_out: BTreeMap<Height, Timestamp>,
+    handed_out: PagedMap<Height, Timestamp>,
     /// An average in which the newest commit has a quarter of the weight.
     micros: u64,
 }

@@ -1,10 +1,8 @@
 //! Own blocks that were not output yet, and what becomes of their payload.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use quorate_consensus::VerifiedBlock;
-use quorate_types::{Commit, Round, ValidatorIndex};
+use quorate_types::{Commit, PagedMap, PagedSet, Round, ValidatorIndex};
 
 use crate::step::Effect;
 
@@ -12,7 +10,7 @@ use crate::step::Effect;
 /// block carries it: it would be ordered twice.
 #[derive(Debug, Default)]
 pub(crate) struct OwnBlocks {
-    waiting: BTreeMap<Round, OwnBlock>,
+    waiting: PagedMap<Round, OwnBlock>,
     /// Own blocks of the log, until it is known whether it has all of them.
     logged: Vec<VerifiedBlock>,
     /// Those of them that will never be output.
@@ -84,7 +82,7 @@ impl OwnBlocks {
     pub(crate) fn dropped(&mut self, round: Round, out: &mut Vec<Effect>) {
         match self.waiting.remove(&round) {
             Some(OwnBlock { block, logged }) if logged => self.lost.push(block),
-            Some(OwnBlock { block, .. }) => out.push(reclaim(&block, &BTreeSet::new())),
+            Some(OwnBlock { block, .. }) => out.push(reclaim(&block, &PagedSet::new())),
             None => {}
         }
     }
@@ -115,8 +113,8 @@ impl OwnBlocks {
     /// Gives back all that was not output: nothing more will be. The newest come first, as each lot goes in front of what waits.
     pub(crate) fn reclaim_all(&mut self, out: &mut Vec<Effect>) {
         self.reclaim_logged(out);
-        let mut carried = BTreeSet::new();
-        for own in std::mem::take(&mut self.waiting).into_values().rev() {
+        let mut carried = PagedSet::new();
+        while let Some((_, own)) = self.waiting.pop_last() {
             out.push(reclaim(&own.block, &carried));
             carried.extend(payload(&own.block));
         }
@@ -128,7 +126,7 @@ fn payload(block: &VerifiedBlock) -> impl Iterator<Item = Bytes> {
     block.payload().map(|bytes| block.bytes().slice_ref(bytes))
 }
 
-fn reclaim(block: &VerifiedBlock, carried: &BTreeSet<Bytes>) -> Effect {
+fn reclaim(block: &VerifiedBlock, carried: &PagedSet<Bytes>) -> Effect {
     Effect::Reclaim {
         round: block.round(),
         transactions: payload(block)

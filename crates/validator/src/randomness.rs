@@ -7,11 +7,9 @@
 //! Invariant: all rounds up to `known` have signatures here. They come out in order, without gaps; so whoever has a round has all
 //! before it, and whatever some members lack and nobody else has is made again.
 
-use std::collections::BTreeMap;
-
 use quorate_consensus::Patience;
 use quorate_types::{
-    RandomRound, RandomShare, Rounds, Signature, SortedMap, Timestamp, ValidatorIndex,
+    PagedMap, RandomRound, RandomShare, Rounds, Signature, SortedMap, Timestamp, ValidatorIndex,
 };
 
 use crate::job::Job;
@@ -46,7 +44,7 @@ pub(crate) struct Randomness {
     /// Own shares are made up to this one.
     signed: RandomRound,
     known: RandomRound,
-    slots: BTreeMap<RandomRound, Slot>,
+    slots: PagedMap<RandomRound, Slot>,
     /// Whether a batch is under way.
     busy: bool,
     /// When somebody is asked for what is missing here, if anything is.
@@ -73,7 +71,7 @@ impl Randomness {
             due: RandomRound(0),
             signed: known,
             known,
-            slots: BTreeMap::new(),
+            slots: PagedMap::new(),
             busy: false,
             ask_at: None,
             asked: me,
@@ -150,12 +148,12 @@ impl Randomness {
             }
         }
         let before = self.known;
-        while let Some(entry) = self.slots.first_entry()
-            && let Some(signature) = entry.get().signature
-            && *entry.key() == self.known.next()
+        while let Some((&round, slot)) = self.slots.first_key_value()
+            && let Some(signature) = slot.signature
+            && round == self.known.next()
         {
-            self.known = *entry.key();
-            entry.remove();
+            self.known = round;
+            self.slots.pop_first();
             out.push(Effect::Random {
                 round: self.known,
                 signature,

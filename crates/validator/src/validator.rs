@@ -1,13 +1,11 @@
 //! The state machine of one validator.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use quorate_consensus::{Checkpoint, Consensus, Options, Source, Status, VerifiedBlock};
 use quorate_crypto::agreement_counts;
 use quorate_types::{
     BlockRef, Committee, CommitteeHash, Evidence, FinalityShare, Header, HeaderHash, Height,
-    RandomRound, Round, Rounds, Timestamp, ValidatorIndex,
+    PagedMap, PagedSet, RandomRound, Round, Rounds, Timestamp, ValidatorIndex,
 };
 
 use crate::finality::{Finality, FinalityStatus};
@@ -56,7 +54,7 @@ pub struct Validator {
     /// The operator's word; the log may tell of an earlier loss that is mended.
     told_lost: bool,
     /// Headers signed before a restart, for heights not executed again yet.
-    votes: BTreeMap<Height, HeaderHash>,
+    votes: PagedMap<Height, HeaderHash>,
     own_blocks: OwnBlocks,
     post: Post,
     /// When the last own block was made.
@@ -114,7 +112,7 @@ impl Validator {
             randomness: None,
             guard,
             told_lost: resume.lost,
-            votes: BTreeMap::new(),
+            votes: PagedMap::new(),
             own_blocks: OwnBlocks::default(),
             post: Post::default(),
             last_built: Timestamp(0),
@@ -410,7 +408,7 @@ impl Validator {
         }
         for effect in self.own_blocks.owed() {
             if let Effect::Reclaim { transactions, .. } = effect {
-                let owed: BTreeSet<Bytes> = transactions.into_iter().collect();
+                let owed: PagedSet<Bytes> = transactions.into_iter().collect();
                 waiting.retain(|transaction| !owed.contains(transaction));
             }
         }

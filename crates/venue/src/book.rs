@@ -1,8 +1,6 @@
 //! One instrument's orders by price, then by time.
 
-use std::collections::BTreeMap;
-
-use quorate_types::Hash32;
+use quorate_types::{Hash32, PagedMap};
 
 /// Both sides of a book.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -15,9 +13,9 @@ pub(crate) struct Book {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Side {
     /// By rank, then by arrival. The rank is the price, negated for bids.
-    orders: BTreeMap<(i64, u64), Hash32>,
+    orders: PagedMap<(i64, u64), Hash32>,
     /// Lots at each rank.
-    levels: BTreeMap<i64, u64>,
+    levels: PagedMap<i64, u64>,
 }
 
 /// Where an order stands in a book.

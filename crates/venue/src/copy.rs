@@ -3,8 +3,6 @@
 //! It has the clients' accounts and lines as the chain certified them, and one account more that stands on the other side of all
 //! they hold. So it is a whole market, and keeps all of its promises.
 
-use std::collections::BTreeMap;
-
 use quorate_margin::SCALE;
 use quorate_settlement::{
     Account, Asset, Authenticator, Body, BudgetKey, Clock, Context, EntryKey, Facts, Fill,
@@ -13,7 +11,8 @@ use quorate_settlement::{
 };
 use quorate_types::{
     AccountId, AssetId, CodecError, Decode, DomainTag, Encode, FeedId, IdentityKey,
-    IdentitySignature, InstrumentId, Losses, RejectCode, Round, Signature, SortedMap, ThresholdKey,
+    IdentitySignature, InstrumentId, Losses, PagedMap, RejectCode, Round, Signature, SortedMap,
+    ThresholdKey,
 };
 
 use crate::limits::BATCH_LANE;
@@ -190,8 +189,8 @@ impl Copy {
 
 /// Entries of a view, as far as they must be changed.
 struct Entries {
-    instruments: BTreeMap<InstrumentId, Instrument>,
-    accounts: BTreeMap<AccountId, Account>,
+    instruments: PagedMap<InstrumentId, Instrument>,
+    accounts: PagedMap<AccountId, Account>,
     assets: SortedMap<AssetId, Asset>,
     rest: Vec<(EntryKey, Vec<u8>)>,
 }
@@ -199,8 +198,8 @@ struct Entries {
 impl Entries {
     fn read(entries: &[(EntryKey, Vec<u8>)]) -> Result<Self, MarketError> {
         let mut read = Self {
-            instruments: BTreeMap::new(),
-            accounts: BTreeMap::new(),
+            instruments: PagedMap::new(),
+            accounts: PagedMap::new(),
             assets: SortedMap::new(),
             rest: Vec::new(),
         };
@@ -240,7 +239,7 @@ impl Entries {
         });
         let others = self.others(facts);
         self.accounts.extend(others);
-        for (id, instrument) in &mut self.instruments {
+        for (id, instrument) in self.instruments.iter_mut() {
             let held = self.accounts.values().map(|account| account.lots_of(*id));
             let longs: i64 = held.map(|lots| lots.max(0)).sum();
             let longs = longs.unsigned_abs();

@@ -1,10 +1,11 @@
 //! What a venue's records add up to: open orders, books, trades, and batches that are on their way.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use quorate_settlement::{Fill, SignedOrder};
 use quorate_types::{
-    AccountId, Epoch, Hash32, Height, InstrumentId, Losses, RejectCode, SortedMap,
+    AccountId, Epoch, Hash32, Height, InstrumentId, Losses, PagedMap, PagedSet, RejectCode,
+    SortedMap,
 };
 
 use crate::book::{Book, Place};
@@ -38,7 +39,7 @@ pub(crate) struct Client {
     /// The nonce of the last order: the next must have a higher one, so that none comes twice.
     pub(crate) nonce: u64,
     /// Orders that rest.
-    pub(crate) orders: BTreeSet<Hash32>,
+    pub(crate) orders: PagedSet<Hash32>,
 }
 
 /// A trade as the chain must see it.
@@ -70,19 +71,19 @@ pub struct State {
     /// The newest epoch of the market that was seen, and the losses before it.
     pub(crate) epoch: Epoch,
     pub(crate) losses: Losses,
-    pub(crate) clients: BTreeMap<AccountId, Client>,
-    pub(crate) orders: BTreeMap<Hash32, Resting>,
-    pub(crate) trades: BTreeMap<u64, Trade>,
+    pub(crate) clients: PagedMap<AccountId, Client>,
+    pub(crate) orders: PagedMap<Hash32, Resting>,
+    pub(crate) trades: PagedMap<u64, Trade>,
     /// Fills of trades that have not ended, or that the copy of the market has not seen.
-    pub(crate) due: BTreeMap<u64, Due>,
+    pub(crate) due: PagedMap<u64, Due>,
     /// Batches on their way, by number.
-    pub(crate) batches: BTreeMap<u64, Batched>,
+    pub(crate) batches: PagedMap<u64, Batched>,
     /// Batches of the trades that are remembered after their end, in the order in which they ended.
     pub(crate) past: VecDeque<Past>,
     /// Derived from the rest, like all below.
     pub(crate) books: SortedMap<InstrumentId, Book>,
     /// Trades that are in no batch.
-    pub(crate) loose: BTreeSet<u64>,
+    pub(crate) loose: PagedSet<u64>,
 }
 
 /// Why records do not fit the state that they should change.
@@ -118,7 +119,7 @@ impl State {
 
     /// Whose orders rest, and whose trades are under way, or would be again after a loss.
     #[must_use]
-    pub fn accounts(&self) -> BTreeSet<AccountId> {
+    pub fn accounts(&self) -> PagedSet<AccountId> {
         let resting = self
             .orders
             .values()

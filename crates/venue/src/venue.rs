@@ -4,11 +4,11 @@ mod batches;
 mod matching;
 mod orders;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_crypto::IdentitySecret;
 use quorate_settlement::{Clock, Expiry, Facts, Market, MarketError, SignedOperation};
-use quorate_types::{AccountId, Hash32, Height, InstrumentId, RejectCode, SortedMap};
+use quorate_types::{
+    AccountId, Hash32, Height, InstrumentId, PagedMap, PagedSet, RejectCode, SortedMap,
+};
 
 use crate::copy::{Copy, View};
 use crate::limits::{BATCH_ROUNDS, ORDER_LIFE_MS};
@@ -35,11 +35,11 @@ pub struct Venue {
     /// Batches below this number are executed, as the last view shows.
     executed: u64,
     /// When batches were handed in for the last time, in milliseconds.
-    sent: BTreeMap<u64, u64>,
+    sent: PagedMap<u64, u64>,
     /// How often each book changed.
     changes: SortedMap<InstrumentId, u64>,
     /// Levels that changed since effects were taken.
-    touched: BTreeSet<(InstrumentId, bool, i64)>,
+    touched: PagedSet<(InstrumentId, bool, i64)>,
     effects: Effects,
 }
 
@@ -101,9 +101,9 @@ impl Venue {
             copy: None,
             seen: None,
             executed: 0,
-            sent: BTreeMap::new(),
+            sent: PagedMap::new(),
             changes: SortedMap::new(),
-            touched: BTreeSet::new(),
+            touched: PagedSet::new(),
             effects: Effects::default(),
         }
     }
@@ -144,7 +144,7 @@ impl Venue {
         self.state.due.retain(|_, due| !seen(due.settled));
         // Batches below the venue's next number are in the view, also if nobody has heard of their end.
         let executed = self.state.batches.range(..numbers.1);
-        let executed: BTreeSet<u64> = executed.flat_map(|(_, of)| of.trades.clone()).collect();
+        let executed: PagedSet<u64> = executed.flat_map(|(_, of)| of.trades.clone()).collect();
         for (trade, due) in &self.state.due {
             if !executed.contains(trade) {
                 // What the market refuses by now, it will refuse on the chain.

@@ -3,10 +3,9 @@
 //! What a voter pays goes to the decider's books at the decision and leaves the voter's when it hears of it; what anybody is
 //! paid goes the other way. In between the hold covers it (SH18).
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate_types::{AccountId, AssetId, Epoch};
+use quorate_types::{AccountId, AssetId, Epoch, PagedSet};
 
 use super::Crossing;
 use crate::accounts::Accounts;
@@ -161,7 +160,7 @@ impl Crossing {
     /// Forgets those of these transactions, ascending, that may be.
     fn forget_these(&mut self, transactions: &[AtomicId], events: &mut Vec<Event>) {
         let epoch = self.forgetting_epoch();
-        let mut gone = BTreeSet::new();
+        let mut gone = PagedSet::new();
         let mut stays = |id: &AtomicId, may_forget: bool| {
             let goes = may_forget && transactions.binary_search(id).is_ok();
             if goes {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use quorate_types::{
     AccountId, AssetId, Blake3, CodecError, Decode, DomainTag, Encode, Hash32, Peaks, Reader,
-    ShardId, SortedMap, decode_map, encode_list, encode_map,
+    ShardId, SortedMap, encode_list,
 };
 
 use super::credits::{Arrived, Place};
@@ -147,7 +147,7 @@ impl Encode for Inbox {
         self.consumed.encode(out);
         self.height.encode(out);
         self.anchored.encode(out);
-        encode_map(self.terms.known(), out);
+        self.terms.known().encode(out);
         out.push(NOT_FROZEN);
     }
 }
@@ -158,7 +158,7 @@ impl Decode for Inbox {
             consumed: Decode::decode(reader)?,
             height: Decode::decode(reader)?,
             anchored: Decode::decode(reader)?,
-            terms: Terms::of(decode_map(reader, "terms", SHARDS_MAX)?),
+            terms: Terms::of(SortedMap::decode(reader, "terms", SHARDS_MAX)?),
         };
         if u8::decode(reader)? != NOT_FROZEN {
             return Err(CodecError::NotCanonical { field: "frozen" });

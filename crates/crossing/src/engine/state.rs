@@ -4,11 +4,11 @@
 //! everything is found again by [`Crossing::restore`]. So a node that restarts, or joins by state sync, has what it needs of
 //! the channels, and whatever stands here can be proved to anybody.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_types::{
-    AccountId, AssetId, CodecError, Encode, Epoch, Hash32, Height, Peaks, ShardId, SortedMap,
+    AccountId, AssetId, CodecError, Encode, Epoch, Hash32, Height, PagedMap, Peaks, ShardId,
+    SortedMap,
 };
 
 use super::Crossing;
@@ -155,7 +155,7 @@ impl Crossing {
         for (place, bytes) in entries {
             found.take(read(&place, bytes)?);
         }
-        let (mut outboxes, mut written) = (BTreeMap::new(), SortedMap::new());
+        let (mut outboxes, mut written) = (PagedMap::new(), SortedMap::new());
         let peers = options.peers();
         for peer in &peers {
             let whole = found.outbox(*peer);
@@ -178,7 +178,7 @@ impl Crossing {
             written: Aside(written),
             participations: Tracked::stored(found.participations),
             decidings: Tracked::stored(found.decidings),
-            unsealed: BTreeMap::new(),
+            unsealed: PagedMap::new(),
             waiting: Tracked::stored(found.waiting),
             suspended: Tracked::stored(found.suspended),
             inflow: Tracked::stored(found.inflow),
@@ -224,15 +224,15 @@ impl Changes {
 
 #[derive(Default)]
 struct Found {
-    inboxes: BTreeMap<ShardId, Inbox>,
-    heads: BTreeMap<ShardId, (Peaks, u64)>,
-    parcels: BTreeMap<(ShardId, u64), Parcel>,
-    participations: BTreeMap<(ShardId, AtomicId), Participation>,
-    decidings: BTreeMap<AtomicId, Deciding>,
-    waiting: BTreeMap<Place, Arrived>,
-    suspended: BTreeMap<(AccountId, AssetId), u128>,
-    inflow: BTreeMap<(ShardId, AssetId), u128>,
-    lines: BTreeMap<AssetId, Line>,
+    inboxes: PagedMap<ShardId, Inbox>,
+    heads: PagedMap<ShardId, (Peaks, u64)>,
+    parcels: PagedMap<(ShardId, u64), Parcel>,
+    participations: PagedMap<(ShardId, AtomicId), Participation>,
+    decidings: PagedMap<AtomicId, Deciding>,
+    waiting: PagedMap<Place, Arrived>,
+    suspended: PagedMap<(AccountId, AssetId), u128>,
+    inflow: PagedMap<(ShardId, AssetId), u128>,
+    lines: PagedMap<AssetId, Line>,
 }
 
 impl Found {

@@ -1,10 +1,9 @@
 //! What is kept of keys that were seen lately.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use curve25519_dalek::edwards::{CompressedEdwardsY, EdwardsPoint};
-use quorate_types::IdentityKey;
+use quorate_types::{IdentityKey, PagedMap};
 
 use super::multiples::Multiples;
 
@@ -71,15 +70,15 @@ fn lock<T>(values: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Values by key in two generations. Once the younger one is full, the older one is forgotten; what is asked for gets young again.
 struct Recent<T> {
-    young: BTreeMap<IdentityKey, T>,
-    old: BTreeMap<IdentityKey, T>,
+    young: PagedMap<IdentityKey, T>,
+    old: PagedMap<IdentityKey, T>,
 }
 
 impl<T> Default for Recent<T> {
     fn default() -> Self {
         Self {
-            young: BTreeMap::new(),
-            old: BTreeMap::new(),
+            young: PagedMap::new(),
+            old: PagedMap::new(),
         }
     }
 }

@@ -1,8 +1,6 @@
 //! Deliveries of other shards' messages that are pending.
 
-use std::collections::BTreeMap;
-
-use quorate_types::{RejectCode, ShardId, TransactionId};
+use quorate_types::{PagedMap, RejectCode, ShardId, TransactionId};
 
 use super::{AdmissionError, AdmissionLimits};
 use crate::duties::epochs;
@@ -12,7 +10,7 @@ use crate::state::Snapshot;
 
 /// What pending deliveries bring.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Deliveries(BTreeMap<TransactionId, Carried>);
+pub(crate) struct Deliveries(PagedMap<TransactionId, Carried>);
 
 /// What one brings.
 #[derive(Clone, Copy, Debug)]

@@ -1,10 +1,7 @@
 //! Numbers and balances that pending transactions hold.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry as Slot;
-
 use quorate_types::limits::LANES_MAX;
-use quorate_types::{AccountId, AssetId, SortedMap, TransactionId};
+use quorate_types::{AccountId, AssetId, PagedMap, SortedMap, TransactionId};
 
 use super::{AdmissionError, AdmissionLimits};
 
@@ -12,8 +9,8 @@ use super::{AdmissionError, AdmissionLimits};
 /// has an account's lane at.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reservations {
-    accounts: BTreeMap<AccountId, Pending>,
-    transactions: BTreeMap<TransactionId, Vec<Reservation>>,
+    accounts: PagedMap<AccountId, Pending>,
+    transactions: PagedMap<TransactionId, Vec<Reservation>>,
 }
 
 /// What is pending of one account.
@@ -26,7 +23,7 @@ pub(crate) struct Pending {
 
 #[derive(Clone, Debug, Default)]
 struct PendingLane {
-    numbers: BTreeMap<u64, TransactionId>,
+    numbers: PagedMap<u64, TransactionId>,
     /// All numbers from the state's next one up to here are pending. Saves walking over them for every transaction.
     held_below: u64,
 }
@@ -94,11 +91,11 @@ impl Reservations {
     /// Lets go of what a transaction held.
     pub(crate) fn remove(&mut self, id: &TransactionId, next: impl Fn(&AccountId, u16) -> u64) {
         for reservation in self.transactions.remove(id).unwrap_or_default() {
-            if let Slot::Occupied(mut slot) = self.accounts.entry(reservation.account) {
+            if let Some(pending) = self.accounts.get_mut(&reservation.account) {
                 let next = next(&reservation.account, reservation.lane);
-                slot.get_mut().remove(&reservation, next);
-                if slot.get().count == 0 {
-                    slot.remove();
+                pending.remove(&reservation, next);
+                if pending.count == 0 {
+                    self.accounts.remove(&reservation.account);
                 }
             }
         }

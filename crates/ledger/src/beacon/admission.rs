@@ -1,9 +1,7 @@
 //! Which operations a validator takes into its pool, on a beacon's chain.
 
-use std::collections::BTreeSet;
-
 use quorate_beacon::{BeaconError, Operation};
-use quorate_types::{Decode, RejectCode, TransactionId};
+use quorate_types::{Decode, PagedSet, RejectCode, TransactionId};
 
 use super::{OPERATIONS_MAX, SharedBeacon, code_of, require_holder, require_known};
 use crate::ledger::Execution;
@@ -12,7 +10,7 @@ use crate::ledger::Execution;
 #[derive(Debug)]
 pub struct BeaconAdmission {
     beacon: SharedBeacon,
-    pending: BTreeSet<TransactionId>,
+    pending: PagedSet<TransactionId>,
 }
 
 /// Why an operation is not taken.
@@ -43,7 +41,7 @@ impl BeaconAdmission {
     pub const fn new(beacon: SharedBeacon) -> Self {
         Self {
             beacon,
-            pending: BTreeSet::new(),
+            pending: PagedSet::new(),
         }
     }
 

@@ -1,13 +1,13 @@
 //! What dealings are worth. That is a function of their bytes, takes long, and is remembered: whoever looks in time, on any thread,
 //! saves the execution of a commit from it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use quorate_crypto::pvss::{Dealing, Sequential};
 use quorate_dkg::{DealingName, Previous, Recipient, Sum, Terms};
 use quorate_types::{
-    Blake3, CeremonyId, Committee, DealingHash, Decode, DomainTag, Losses, SortedMap,
+    Blake3, CeremonyId, Committee, DealingHash, Decode, DomainTag, Losses, PagedMap, SortedMap,
     TranscriptHash, ValidatorIndex,
 };
 
@@ -19,7 +19,7 @@ pub trait Pieces {
     fn piece(&self, number: u32) -> Option<Arc<[u8]>>;
 }
 
-impl Pieces for BTreeMap<u32, Arc<[u8]>> {
+impl Pieces for PagedMap<u32, Arc<[u8]>> {
     fn piece(&self, number: u32) -> Option<Arc<[u8]>> {
         self.get(&number).cloned()
     }

@@ -3,14 +3,13 @@
 //! Who was drawn enrols here, and the beacon's own members deal, for those who are to sit have no blocks. It is a ceremony like that of the
 //! beacon's own committee, in pieces of its own. When enough have their shares, the beacon hears of them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_beacon::DrawnSeats;
 use quorate_dkg::{Keys, check_address};
 use quorate_types::{
     CeremonyId, ChainId, Committee, Deal, Decode, DomainTag, Encode, Enrol, Epoch, Height,
-    IdentityKey, Member, Ready, RejectCode, Sha256, ShardId, ValidatorIndex,
+    IdentityKey, Member, PagedMap, Ready, RejectCode, Sha256, ShardId, ValidatorIndex,
 };
 
 use super::going_on::{Looked, look, require_signed};
@@ -25,7 +24,7 @@ pub(super) struct Vacancy<'a> {
     seats: DrawnSeats,
     chain: ChainId,
     height: Height,
-    changed: BTreeMap<u32, Option<Arc<[u8]>>>,
+    changed: PagedMap<u32, Option<Arc<[u8]>>>,
 }
 
 /// The pieces of one lost shard, in the state of the beacon's chain.
@@ -81,7 +80,7 @@ impl<'a> Vacancy<'a> {
                 seats,
                 chain,
                 height,
-                changed: BTreeMap::new(),
+                changed: PagedMap::new(),
             };
             let drawn = vacancy.seats.drawn;
             if vacancy.read::<Epoch>(piece::DRAWN) != Some(drawn) {

@@ -7,7 +7,7 @@ use quorate_crypto::identity;
 use quorate_settlement::Market;
 use quorate_types::{
     Account, AccountId, AccountLayout, AssetId, AssetInfo, Execution as Mode, Genesis, Height,
-    RulesNumber, StateKey, ValidatorIndex,
+    PagedMap, RulesNumber, StateKey, ValidatorIndex,
 };
 
 use crate::beacon::SharedBeacon;
@@ -25,7 +25,7 @@ pub(super) struct Engines {
 /// The state at height 0, and what it is of besides accounts.
 pub(super) fn genesis_state(
     genesis: &Genesis,
-) -> Result<(BTreeMap<StateKey, Entry>, Engines), LedgerError> {
+) -> Result<(PagedMap<StateKey, Entry>, Engines), LedgerError> {
     genesis.validate()?;
     require_holders(genesis)?;
     let mut engines = Engines::default();
@@ -65,7 +65,7 @@ fn require_holders(genesis: &Genesis) -> Result<(), LedgerError> {
 
 /// Accounts and assets at height 0. An allocation of nothing opens its account all the same.
 fn genesis_accounts(genesis: &Genesis) -> Result<Vec<Entry>, LedgerError> {
-    let mut accounts = BTreeMap::<AccountId, Account>::new();
+    let mut accounts = PagedMap::<AccountId, Account>::new();
     let supplies = supplies(genesis);
     let layout = AccountLayout::under(genesis.rules);
     for first in &genesis.allocations {

@@ -1,10 +1,8 @@
 //! Carries out what a commit orders.
 
-use std::collections::BTreeMap;
-
 use quorate_crossing::Crossing;
 use quorate_settlement::Context;
-use quorate_types::{BlockId, Commit, Epoch, RulesNumber};
+use quorate_types::{BlockId, Commit, Epoch, PagedMap, RulesNumber};
 
 use super::{Executed, Ledger, between};
 use crate::duties::work;
@@ -119,7 +117,7 @@ impl Ledger {
         commit: &Commit,
         prepared: Vec<PreparedBlock>,
     ) -> impl Iterator<Item = Payload> {
-        let mut prepared: BTreeMap<BlockId, PreparedBlock> = prepared
+        let mut prepared: PagedMap<BlockId, PreparedBlock> = prepared
             .into_iter()
             .map(|block| (block.block(), block))
             .collect();

@@ -1,11 +1,9 @@
 //! Carries out what a commit's blocks ask of a market, one thing after another.
 
-use std::collections::BTreeSet;
-
 use quorate_crossing::Crossing;
 use quorate_settlement::{Applied, Context, Market, Signer};
 use quorate_types::{
-    AccountId, AssetId, Height, Outcome, Receipt, RejectCode, RulesNumber, Transaction,
+    AccountId, AssetId, Height, Outcome, PagedSet, Receipt, RejectCode, RulesNumber, Transaction,
     TransactionId,
 };
 
@@ -46,7 +44,7 @@ pub(crate) fn execute(
         place,
         rules,
         of,
-        done: BTreeSet::new(),
+        done: PagedSet::new(),
         passing: crossing.map(Passing::new),
     };
     if let Some(passing) = &mut run.passing {
@@ -114,7 +112,7 @@ struct Run<'a> {
     rules: &'a Rules,
     of: &'a MarketRules,
     /// What anybody may ask for is done once a round for each account, from rules 2 on.
-    done: BTreeSet<(&'static str, AccountId)>,
+    done: PagedSet<(&'static str, AccountId)>,
     passing: Option<Passing<'a>>,
 }
 

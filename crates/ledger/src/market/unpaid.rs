@@ -3,10 +3,10 @@
 
 mod oracles;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_settlement::{Body, Market, Operation};
-use quorate_types::{Encode, FeedId, InstrumentId, RejectCode, Round, TransactionId};
+use quorate_types::{
+    Encode, FeedId, InstrumentId, PagedMap, PagedSet, RejectCode, Round, TransactionId,
+};
 
 use self::oracles::{OracleClaim, Oracles};
 use super::SharedMarket;
@@ -19,12 +19,12 @@ const SURE_ROUNDS: u64 = 64;
 /// What is pending.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Unpaid {
-    pending: BTreeMap<TransactionId, Claim>,
-    asked: BTreeSet<Asked>,
+    pending: PagedMap<TransactionId, Claim>,
+    asked: PagedSet<Asked>,
     /// How many there are in each [`Room`].
-    counts: BTreeMap<Room, usize>,
+    counts: PagedMap<Room, usize>,
     /// What groups have signed, in envelopes that are sure to be good.
-    sure: BTreeMap<TransactionId, Statement>,
+    sure: PagedMap<TransactionId, Statement>,
     /// How many prices were admitted: each allows for funding anew.
     prices: u64,
     oracles: Oracles,
@@ -146,9 +146,9 @@ impl Unpaid {
         let Some(claim) = self.pending.remove(id) else {
             return;
         };
-        self.counts
-            .entry(claim.room)
-            .and_modify(|count| *count -= 1);
+        if let Some(count) = self.counts.get_mut(&claim.room) {
+            *count -= 1;
+        }
         self.sure.remove(id);
         if let Some(claim) = claim.oracle {
             self.oracles.remove(claim);

@@ -1,15 +1,13 @@
 //! What pending operations would change in accounts' margin.
 
-use std::collections::BTreeMap;
-
 use quorate_margin::{Change, Lane};
-use quorate_types::{AccountId, TransactionId};
+use quorate_types::{AccountId, PagedMap, TransactionId};
 
 /// Changes of margin that wait, by account.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Waiting {
-    accounts: BTreeMap<AccountId, BTreeMap<Place, Option<Change>>>,
-    operations: BTreeMap<TransactionId, Vec<(AccountId, Place)>>,
+    accounts: PagedMap<AccountId, PagedMap<Place, Option<Change>>>,
+    operations: PagedMap<TransactionId, Vec<(AccountId, Place)>>,
 }
 
 /// Where a change stands: in one of the account's lanes, by number; or alone, if somebody else's operation brings it.

@@ -1,11 +1,10 @@
 //! The accounts that a commit touches, and what the shard has of each asset.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry as Slot;
 
 use quorate_crossing::{Accounts as Balances, AccountsError};
 use quorate_types::{
-    Account, AccountId, AccountLayout, AssetId, Delta, Height, SortedMap, SortedSet,
+    Account, AccountId, AccountLayout, AssetId, Delta, Height, PagedMap, SortedMap, SortedSet,
 };
 
 use crate::error::LedgerError;
@@ -14,13 +13,13 @@ use crate::state::{Entry, Snapshot};
 /// Working copies over the state before the commit.
 pub(crate) struct Accounts<'a> {
     base: &'a Snapshot,
-    touched: BTreeMap<AccountId, Touched<'a>>,
+    touched: PagedMap<AccountId, Touched<'a>>,
     /// What came from other shards less what went there, by asset; an atomic transaction's own legs are in it too.
     moved: SortedMap<AssetId, i128>,
     /// What is held on all accounts.
     held: BTreeMap<AssetId, u128>,
     /// Changes of free balances since they were last taken, for receipts.
-    changes: BTreeMap<(AccountId, AssetId), i128>,
+    changes: PagedMap<(AccountId, AssetId), i128>,
 }
 
 struct Touched<'a> {
@@ -33,10 +32,10 @@ impl<'a> Accounts<'a> {
     pub(crate) const fn new(base: &'a Snapshot, held: BTreeMap<AssetId, u128>) -> Self {
         Self {
             base,
-            touched: BTreeMap::new(),
+            touched: PagedMap::new(),
             moved: SortedMap::new(),
             held,
-            changes: BTreeMap::new(),
+            changes: PagedMap::new(),
         }
     }
 
@@ -50,16 +49,13 @@ impl<'a> Accounts<'a> {
 
     /// The working copy of an account.
     pub(crate) fn get(&mut self, id: &AccountId) -> Option<&mut Account> {
-        let touched = match self.touched.entry(*id) {
-            Slot::Occupied(slot) => slot.into_mut(),
-            Slot::Vacant(slot) => {
-                let before = self.base.account(id)?;
-                slot.insert(Touched {
-                    before: Some(before),
-                    account: before.clone(),
-                })
-            }
-        };
+        let touched = self.touched.entry(*id).or_find(|| {
+            let before = self.base.account(id)?;
+            Some(Touched {
+                before: Some(before),
+                account: before.clone(),
+            })
+        })?;
         Some(&mut touched.account)
     }
 

@@ -15,7 +15,8 @@ use quorate_ledger::duties::{Case, Owed, Pieces, ceremony, owed};
 use quorate_ledger::{Execution, Ledger, Snapshot};
 use quorate_types::{
     Committee, Deal, Decode, DomainTag, Duty, Encode, Enrol, Epoch, Genesis, IdentityKey,
-    IdentitySignature, Ready, RejectCode, RulesNumber, Seats, Signature, StateKey, ValidatorIndex,
+    IdentitySignature, PagedMap, Ready, RejectCode, RulesNumber, Seats, Signature, StateKey,
+    ValidatorIndex,
 };
 
 use crate::support::{Person, TABLE, block, codes, commit, genesis};
@@ -265,7 +266,7 @@ impl World {
             (0..4).chain((0..4).flat_map(|dealer| {
                 (0..9).map(move |part| piece::part(ValidatorIndex(dealer), part))
             }));
-        let pieces: BTreeMap<u32, Arc<[u8]>> = numbers
+        let pieces: PagedMap<u32, Arc<[u8]>> = numbers
             .filter_map(|number| Some((number, state.piece(number)?)))
             .collect();
         let (ceremony, dealers) = ceremony(&pieces).unwrap();

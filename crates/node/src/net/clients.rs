@@ -1,7 +1,6 @@
 //! Accepting clients, of whom nothing is known. There is a number of places; when none is left, or files run short, whoever has
 //! asked for nothing the longest is sent away, so that nobody can keep others out by doing nothing.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,6 +13,7 @@ use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use futures_util::stream::{BoxStream, unfold};
 use quorate_rpc::Fault;
+use quorate_types::PagedMap;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tokio_util::either::Either;
@@ -73,7 +73,7 @@ struct Calls {
 struct Places {
     most: usize,
     all: Arc<All>,
-    taken: Mutex<BTreeMap<u64, Arc<Client>>>,
+    taken: Mutex<PagedMap<u64, Arc<Client>>>,
     /// The number of the next place: none is given twice.
     next: AtomicU64,
     freed: Notify,
@@ -191,7 +191,7 @@ impl Places {
         true
     }
 
-    fn taken(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<Client>>> {
+    fn taken(&self) -> MutexGuard<'_, PagedMap<u64, Arc<Client>>> {
         // A map has no half-done states.
         self.taken.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,12 +1,12 @@
 //! Answers that wait for the other side to read them. The transport takes an answer whole, and is done with its call, long before
 //! that: what is to last as long as the answer takes up memory must go with its bytes.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use axum::body::{Body, Bytes};
 use axum::response::Response;
 use http_body_util::BodyExt;
+use quorate_types::PagedMap;
 use tokio_util::sync::CancellationToken;
 
 /// The response, each piece of which keeps what `guard` makes of its length until it is sent or given up.
@@ -44,7 +44,7 @@ struct Pieces {
     bytes_max: usize,
     bytes: usize,
     /// In the order in which they came: their bytes, and what sends their client away.
-    each: BTreeMap<u64, (usize, CancellationToken)>,
+    each: PagedMap<u64, (usize, CancellationToken)>,
     next: u64,
 }
 

@@ -12,7 +12,7 @@ mod receipts;
 pub(crate) mod stored;
 pub(crate) mod withdrawals;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::ops::Bound;
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 
@@ -22,7 +22,8 @@ use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::Position;
 use quorate_sync::{CommitRecord, Withdrawal};
 use quorate_types::{
-    Certificate, Decode, Encode, Header, Height, Peaks, Signature, StateKey, TransactionId,
+    Certificate, Decode, Encode, Header, Height, PagedMap, PagedSet, Peaks, Signature, StateKey,
+    TransactionId,
 };
 
 use self::history::{put_completed, put_peaks};
@@ -57,13 +58,13 @@ struct Recent {
     /// The lowest height whose receipts are kept.
     lowest_receipts: Height,
     /// Executed heights above the last checkpoint that is in the tables.
-    executed: BTreeMap<Height, Executed>,
+    executed: PagedMap<Height, Executed>,
     /// Certificates of heights that are in the tables already, waiting for the next batch.
-    late_signatures: BTreeMap<Height, Signature>,
-    snapshots: BTreeMap<Height, Snapshot>,
+    late_signatures: PagedMap<Height, Signature>,
+    snapshots: PagedMap<Height, Snapshot>,
     outcomes: HashMap<TransactionId, Place>,
     /// State entries that changed since the last batch; `None` for those that are gone.
-    changes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+    changes: PagedMap<Vec<u8>, Option<Vec<u8>>>,
 }
 
 /// Writes down from where a restart replays the log.
@@ -115,7 +116,7 @@ pub(crate) struct ArchiveBatch {
     /// From where a restart replays the log, if that has moved.
     pub(crate) replay_from: Option<Position>,
     /// Heights whose certificates are in the batch.
-    signed: BTreeSet<Height>,
+    signed: PagedSet<Height>,
     /// Not in the batch yet: where they go depends on what the tables hold when it is committed.
     outcomes: Vec<outcomes::Entry>,
     /// Receipts with withdrawals among them. Whoever commits makes their proofs, so that execution does not.
@@ -129,7 +130,7 @@ impl ArchiveBatch {
             batch,
             up_to: checkpoint,
             replay_from: None,
-            signed: BTreeSet::new(),
+            signed: PagedSet::new(),
             outcomes: Vec::new(),
             withdrawing: Vec::new(),
         }
@@ -164,11 +165,11 @@ impl Archive {
             transactions_total: head.transactions_total,
             certified,
             lowest,
-            executed: BTreeMap::new(),
-            late_signatures: BTreeMap::new(),
-            snapshots: BTreeMap::from([(head.height, state)]),
+            executed: PagedMap::new(),
+            late_signatures: PagedMap::new(),
+            snapshots: PagedMap::from([(head.height, state)]),
             outcomes: HashMap::new(),
-            changes: BTreeMap::new(),
+            changes: PagedMap::new(),
         };
         Self {
             tables,
@@ -328,7 +329,7 @@ impl Archive {
             batch,
             up_to: checkpoint.height,
             replay_from,
-            signed: BTreeSet::new(),
+            signed: PagedSet::new(),
             outcomes: entries
                 .map(|(id, place)| outcomes::entry(id, *place))
                 .collect(),

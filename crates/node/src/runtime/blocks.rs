@@ -4,7 +4,6 @@ mod rows;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,7 +14,7 @@ use quorate_files::config::Pruning;
 use quorate_store::disk::AnyFile;
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::{Position, WalError, WalReader};
-use quorate_types::{BlockRef, Round, ValidatorIndex};
+use quorate_types::{BlockRef, PagedMap, Round, ValidatorIndex};
 
 use super::error::NodeError;
 use super::pruning::{Cut, Floor, Segments};
@@ -50,15 +49,15 @@ pub(crate) struct BlockIndex {
 
 #[derive(Default)]
 struct Recent {
-    blocks: BTreeMap<BlockRef, Held>,
+    blocks: PagedMap<BlockRef, Held>,
     /// Of all of them together.
     bytes: usize,
     /// Lower rounds are not all here.
     whole_from: Round,
     /// Positions not yet written to the tables.
-    positions: BTreeMap<BlockRef, Position>,
+    positions: PagedMap<BlockRef, Position>,
     /// Lowest position of any block of a round.
-    first_positions: BTreeMap<Round, Position>,
+    first_positions: PagedMap<Round, Position>,
     segments: Segments,
 }
 
@@ -217,7 +216,7 @@ impl BlockIndex {
     ) -> Result<Vec<BlockRef>, NodeError> {
         let after = part.after.map(|block| self.position(tables, &block));
         let after = after.transpose()?.flatten();
-        let mut first = BTreeMap::new();
+        let mut first = PagedMap::new();
         let mut note = |block: BlockRef, position: Position| {
             if Some(position) > after {
                 first.insert(position, block);
@@ -297,7 +296,7 @@ impl BlockIndex {
             let round = u64::from_be_bytes(round.try_into().ok()?);
             Some((Round(round), Position::from_bytes(&position)?))
         });
-        let mut positions: BTreeMap<Round, Position> = stored.collect();
+        let mut positions: PagedMap<Round, Position> = stored.collect();
         if has_all {
             positions.extend(unwritten);
         }
@@ -356,7 +355,7 @@ impl Recent {
             self.bytes -= before.block.bytes().len();
         }
         while self.bytes > RECENT_BYTES_MAX
-            && let Some(first) = self.blocks.keys().next().map(|first| first.round)
+            && let Some(first) = self.blocks.first_key_value().map(|(first, _)| first.round)
             && self
                 .blocks
                 .range(..lowest_at(first.next()))

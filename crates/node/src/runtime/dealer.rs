@@ -1,7 +1,6 @@
 //! What the validator owes the chain while its committee changes: it enrols, deals, takes its next share, and says so when that is on its
 //! disk. What it owes stands in the state, so that it goes on after a crash at any point; what it says is durable before.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ use quorate_ledger::duties::{
 };
 use quorate_types::{
     Consent, Deal, DomainTag, Duty, Encode, EncryptionKey, Epoch, Height, IdentityKey,
-    IdentitySignature, Ready, Seats, Timestamp, ValidatorIndex,
+    IdentitySignature, PagedMap, Ready, Seats, Timestamp, ValidatorIndex,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -53,7 +52,7 @@ pub(crate) struct Dealer {
     /// The one that this validator has enrolled with.
     enrolled: Option<EncryptionKey>,
     /// When each thing was last said.
-    said: BTreeMap<Said, Height>,
+    said: PagedMap<Said, Height>,
     /// What people were last told.
     told: Option<String>,
     /// The same, of the shards' turns, on a beacon's chain.
@@ -115,7 +114,7 @@ impl Dealer {
             kept,
             keys: None,
             enrolled: None,
-            said: BTreeMap::new(),
+            said: PagedMap::new(),
             told: None,
             turn: String::new(),
             begun: false,

@@ -1,6 +1,5 @@
 //! How a validator takes its share from dealings that others have: members in their state, or the beacon for a shard that was lost.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +14,7 @@ use quorate_files::keystore::KeystoreError;
 use quorate_ledger::duties::record::{Ceremony, Seat, piece};
 use quorate_ledger::duties::{Case, ceremony};
 use quorate_rpc::peer::v1::GetPieceRequest;
-use quorate_types::{Committee, Deal, ShardId, ValidatorIndex};
+use quorate_types::{Committee, Deal, PagedMap, PagedSet, ShardId, ValidatorIndex};
 use tokio::time::Instant;
 
 use super::addresses::remember;
@@ -110,7 +109,7 @@ fn is_past(pieces: &Pieces, committee: &Committee) -> bool {
     })
 }
 
-pub(super) type Pieces = BTreeMap<u32, Arc<[u8]>>;
+pub(super) type Pieces = PagedMap<u32, Arc<[u8]>>;
 
 /// Somebody who may have dealings.
 pub(super) enum Source {
@@ -148,7 +147,7 @@ impl Source {
     async fn with_dealings(&self, mut pieces: Pieces) -> Option<Pieces> {
         let (ceremony, _) = ceremony(&pieces)?;
         let counted = ceremony.counted();
-        let dealers: BTreeSet<_> = counted.iter().collect();
+        let dealers: PagedSet<_> = counted.iter().collect();
         if dealers.len() != counted.len() {
             // No chain has such a state: one dealer's secret counts once.
             return None;

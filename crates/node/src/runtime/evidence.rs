@@ -4,10 +4,8 @@
 //! first [`EACH_MAX`] about each member are kept; all are counted. A member is an index, which somebody else may have after a turn of the
 //! committee: what first convicts an identity is always kept.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use quorate_store::disk::{Disk, DiskError, DiskFile};
-use quorate_types::{BlockRef, Evidence};
+use quorate_types::{BlockRef, Evidence, PagedMap, PagedSet};
 use serde_json::{Value, json};
 
 use crate::conviction::Conviction;
@@ -25,7 +23,7 @@ type Subject = (u64, &'static str, u64);
 
 /// What is kept already, by member and kind: rounds and heights.
 #[derive(Default)]
-struct Known(BTreeMap<(u64, &'static str), BTreeSet<u64>>);
+struct Known(PagedMap<(u64, &'static str), PagedSet<u64>>);
 
 impl Known {
     /// Whether it is new, and there is room for it. What recovery finds once more is not new.

@@ -4,12 +4,11 @@
 //! gather until they are enough for a batch, or execution comes to one of them. Execution never does again what another thread has
 //! begun: it waits for it.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use quorate_ledger::{PreparedBlock, Snapshot};
 use quorate_types::limits::BLOCK_BYTES_MAX;
-use quorate_types::{Block, BlockRef, Round, SortedSet, ValidatorIndex};
+use quorate_types::{Block, BlockRef, PagedMap, Round, SortedSet, ValidatorIndex};
 
 use super::budget::{ByteBudget, Held};
 
@@ -43,7 +42,7 @@ pub(crate) struct Preparation {
 
 #[derive(Default)]
 struct State {
-    blocks: BTreeMap<BlockRef, (Stage, Held)>,
+    blocks: PagedMap<BlockRef, (Stage, Held)>,
     /// Blocks that wait for more, and how many transactions they have.
     gathered: (Vec<BlockRef>, u32),
     /// Authors of blocks with a false signature.

@@ -4,12 +4,10 @@
 //! the segments that the log no longer needs, and notes where what is kept begins. Only then do the files go, on the log's
 //! own thread. A crash in between leaves files that nothing points into, and the next start removes them.
 
-use std::collections::BTreeMap;
-
 use quorate_files::config::Pruning;
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_store::wal::Position;
-use quorate_types::{Height, Round};
+use quorate_types::{Height, PagedMap, Round};
 
 use super::error::NodeError;
 
@@ -92,7 +90,7 @@ pub(crate) struct Cut {
 
 /// What the segments of the log hold.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Segments(BTreeMap<u64, Segment>);
+pub(crate) struct Segments(PagedMap<u64, Segment>);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Segment {

@@ -1,12 +1,11 @@
 //! Signatures of the chain's rounds of randomness: those since the last checkpoint in memory, the others in a table.
 
-use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use quorate_crypto::GroupKey;
 use quorate_store::tables::{Batch, Table, Tables};
-use quorate_types::{Decode, Genesis, RandomRound, RandomShare, Signature};
+use quorate_types::{Decode, Genesis, PagedMap, RandomRound, RandomShare, Signature};
 use tokio::sync::watch;
 
 use super::error::NodeError;
@@ -27,9 +26,9 @@ pub(crate) struct Randomness {
 #[derive(Default)]
 struct Recent {
     /// Signatures that may not be in the table yet.
-    signatures: BTreeMap<RandomRound, Signature>,
+    signatures: PagedMap<RandomRound, Signature>,
     /// Own shares for rounds that are not there yet.
-    shares: BTreeMap<RandomRound, Signature>,
+    shares: PagedMap<RandomRound, Signature>,
 }
 
 /// The last round that is stored; 0 if none is.
@@ -146,7 +145,7 @@ impl Randomness {
     ) -> Result<Vec<Signature>, NodeError> {
         let first = above.next();
         // Memory first: what leaves it is in the table by then.
-        let mut found: BTreeMap<RandomRound, Signature> = {
+        let mut found: PagedMap<RandomRound, Signature> = {
             let recent = self.recent();
             let kept = recent.signatures.range(first..).take(count);
             kept.map(|(round, signature)| (*round, *signature))

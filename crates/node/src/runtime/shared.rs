@@ -4,7 +4,6 @@ mod effects;
 mod latencies;
 mod work;
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -20,8 +19,8 @@ use quorate_ledger::{Admission, SharedBeacon, SharedMarket};
 use quorate_store::tables::{Batch, Tables};
 use quorate_sync::{Term, Trust};
 use quorate_types::{
-    Certificate, Committee, Evidence, FinalityShare, Genesis, Header, Height, Round, RulesNumber,
-    SignedHead, SortedMap, SortedSet, Timestamp, ValidatorIndex,
+    Certificate, Committee, Evidence, FinalityShare, Genesis, Header, Height, PagedMap, Round,
+    RulesNumber, SignedHead, SortedMap, SortedSet, Timestamp, ValidatorIndex,
 };
 use quorate_validator::{Cryptography, Effect, Input, Pool, Record, Verification};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -140,7 +139,7 @@ pub(crate) struct Shared {
     /// On a chain that has rounds of randomness.
     pub(crate) randomness: Option<Arc<Randomness>>,
     /// Own shares of heights that are not certified yet, or that have been for a moment.
-    pub(crate) shares: Mutex<BTreeMap<Height, FinalityShare>>,
+    pub(crate) shares: Mutex<PagedMap<Height, FinalityShare>>,
     /// How far the chain is; subscribers of the public API follow it.
     pub(crate) head: watch::Sender<Head>,
     /// Counts what peers' streams may have to send; a change wakes them.
@@ -185,8 +184,8 @@ pub(crate) struct Shared {
     stopping: AtomicBool,
     /// Held while a commit's transactions turn from pending to executed.
     turn: Mutex<()>,
-    in_flight: Mutex<BTreeMap<Round, Flight>>,
-    certifying: Mutex<BTreeMap<Height, Arrivals>>,
+    in_flight: Mutex<PagedMap<Round, Flight>>,
+    certifying: Mutex<PagedMap<Height, Arrivals>>,
     started: Instant,
     core: mpsc::UnboundedSender<Input>,
     journal: SyncSender<JournalItem>,

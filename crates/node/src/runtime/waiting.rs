@@ -1,11 +1,10 @@
 //! Transactions that were taken from clients and wait for a block while the node does not run.
 
-use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use bytes::Bytes;
 use quorate_store::tables::{Batch, Table, Tables};
-use quorate_types::TransactionId;
+use quorate_types::{PagedSet, TransactionId};
 
 use super::error::NodeError;
 
@@ -31,7 +30,7 @@ pub(crate) fn put(
 pub(crate) fn read(tables: &Tables) -> Result<Vec<Bytes>, NodeError> {
     let all = (Bound::Unbounded, Bound::Unbounded);
     let stored = tables.range(WAITING, all, usize::MAX)?.into_iter();
-    let mut known = BTreeSet::new();
+    let mut known = PagedSet::new();
     Ok(stored
         .map(|(_, transaction)| Bytes::from(transaction))
         .filter(|transaction| known.insert(TransactionId::of_bytes(transaction)))

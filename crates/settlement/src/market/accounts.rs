@@ -1,9 +1,8 @@
 //! All accounts by id, and at hand those that the operation under way is about.
 
-use std::collections::BTreeSet;
 use std::hint::black_box;
 
-use quorate_types::AccountId;
+use quorate_types::{AccountId, PagedSet};
 
 use super::index::{Index, Key};
 use super::margin::Cache;
@@ -65,7 +64,7 @@ pub(super) struct Accounts {
     /// Of a desk: where its first accounts stand in the market that lent them. Those behind them are new.
     homes: Option<Vec<usize>>,
     /// Of a desk: accounts that were declared and are not there.
-    absent: BTreeSet<Key>,
+    absent: PagedSet<Key>,
 }
 
 impl Accounts {

@@ -1,10 +1,9 @@
 //! The check of all invariants that a state shows by itself; those of a step between states are for whoever takes it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_margin::ScenarioTable;
-use quorate_types::{AccountId, AssetId, InstrumentId, RejectCode};
+use quorate_types::{AccountId, AssetId, InstrumentId, PagedMap, PagedSet, RejectCode};
 
 use super::accounts::Slot;
 use super::{Market, is_over};
@@ -66,8 +65,8 @@ impl Market {
     }
 
     /// The sum of lots and of those held long.
-    fn lots_by_instrument(&self) -> Result<BTreeMap<InstrumentId, (i128, i128)>, Violation> {
-        let mut lots = BTreeMap::new();
+    fn lots_by_instrument(&self) -> Result<PagedMap<InstrumentId, (i128, i128)>, Violation> {
+        let mut lots = PagedMap::new();
         for (_, slot) in self.accounts.iter() {
             for (id, position) in &slot.account.positions {
                 let held = i128::from(position.lots);
@@ -82,7 +81,7 @@ impl Market {
     fn check_instrument(
         &self,
         id: InstrumentId,
-        lots: &BTreeMap<InstrumentId, (i128, i128)>,
+        lots: &PagedMap<InstrumentId, (i128, i128)>,
     ) -> Result<(), Violation> {
         let instrument = &self.instruments[&id];
         let (sum, longs) = lots.get(&id).copied().unwrap_or((0, 0));
@@ -183,11 +182,11 @@ impl Market {
 
     fn check_indices(&self) -> Result<(), Violation> {
         let accounts = self.accounts.iter();
-        let holders: BTreeSet<_> = accounts
+        let holders: PagedSet<_> = accounts
             .flat_map(|(id, slot)| slot.account.positions.keys().map(|held| (*held, *id)))
             .collect();
         let doubts = self.doubts.iter();
-        let doubts: BTreeSet<_> = doubts
+        let doubts: PagedSet<_> = doubts
             .map(|(cross, doubt)| (doubt.account, *cross))
             .collect();
         let same = holders == self.holders

@@ -1,8 +1,6 @@
 //! Desks: markets to which entries are lent for operations that do not meet others.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use quorate_types::AccountId;
+use quorate_types::{AccountId, PagedMap, PagedSet};
 
 use super::Market;
 use super::accounts::Accounts;
@@ -22,25 +20,25 @@ impl Market {
             feeds: self.feeds.clone(),
             instruments: self.instruments.clone(),
             accounts: Accounts::desk(),
-            sources: BTreeMap::new(),
-            orders: BTreeMap::new(),
-            budgets: BTreeMap::new(),
-            doubts: BTreeMap::new(),
-            decisions: BTreeMap::new(),
+            sources: PagedMap::new(),
+            orders: PagedMap::new(),
+            budgets: PagedMap::new(),
+            doubts: PagedMap::new(),
+            decisions: PagedMap::new(),
             ethereum: None,
-            cancels: BTreeMap::new(),
-            holds: BTreeMap::new(),
+            cancels: PagedMap::new(),
+            holds: PagedMap::new(),
             prices: self.prices.clone(),
-            holders: BTreeSet::new(),
-            timers: BTreeSet::new(),
-            doubts_of: BTreeSet::new(),
+            holders: PagedSet::new(),
+            timers: PagedSet::new(),
+            doubts_of: PagedSet::new(),
             held: self.held.clone(),
             journal: Vec::new(),
             noted: Tally::default(),
             tally: Tally::default(),
             longs_before: 0,
             spares: Vec::new(),
-            dirty: BTreeSet::new(),
+            dirty: PagedSet::new(),
             dirty_accounts: Vec::new(),
             events: Vec::new(),
             is_rehearsing: false,
@@ -77,9 +75,8 @@ impl Market {
             }
         }
         for key in prepared.signed.operation.orders_keys() {
-            let cancels = self.cancels.get_key_value(&key);
-            desk.cancels
-                .extend(cancels.map(|(key, of)| (*key, of.clone())));
+            let cancels = self.cancels.get(&key);
+            desk.cancels.extend(cancels.map(|of| (key, of.clone())));
         }
     }
 
@@ -118,7 +115,8 @@ impl Market {
                     self.assets.extend(asset.map(|asset| (id, asset)));
                 }
                 EntryKey::Source(source) => {
-                    self.sources.extend(desk.sources.remove_entry(&source));
+                    let next = desk.sources.remove(&source);
+                    self.sources.extend(next.map(|next| (source, next)));
                 }
                 EntryKey::Order(id) => {
                     self.put_order(id, desk.orders.remove(&id));
@@ -130,7 +128,8 @@ impl Market {
                     self.put_doubt(cross, desk.doubts.remove(&cross));
                 }
                 EntryKey::Cancels(key) => {
-                    self.cancels.extend(desk.cancels.remove_entry(&key));
+                    let cancels = desk.cancels.remove(&key);
+                    self.cancels.extend(cancels.map(|of| (key, of)));
                 }
                 _ => unreachable!("only operations that are carried out alone change {key:?}"),
             }

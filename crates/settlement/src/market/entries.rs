@@ -1,9 +1,10 @@
 //! The state as entries, and back: what a state tree authenticates and a validator that joins receives.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate_types::{AccountId, Blake3, CodecError, Decode, DomainTag, Encode, Hash32, SortedMap};
+use quorate_types::{
+    AccountId, Blake3, CodecError, Decode, DomainTag, Encode, Hash32, PagedSet, SortedMap,
+};
 
 use super::accounts::Slot;
 use super::{Facts, Market, Timer};
@@ -113,7 +114,7 @@ impl Market {
             next: None,
         };
         let mut market = Self::bare(facts, parameters, SortedMap::new(), SortedMap::new());
-        let mut seen = BTreeSet::new();
+        let mut seen = PagedSet::new();
         for (key, bytes) in entries {
             if !seen.insert(key) {
                 return Err(MarketError::Duplicate(key));
@@ -251,7 +252,7 @@ impl Market {
     }
 
     /// What is forgotten when, from scratch.
-    pub(super) fn timers_from_scratch(&self) -> BTreeSet<(Expiry, Timer)> {
+    pub(super) fn timers_from_scratch(&self) -> PagedSet<(Expiry, Timer)> {
         let orders = self.orders.iter();
         let orders = orders.map(|(id, fill)| (fill.expires, Timer::Order(*id)));
         let budgets = self.budgets.iter();

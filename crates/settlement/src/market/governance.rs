@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_margin::{ADD_ON_LIMIT, AddOn, FACTOR_LIMIT, Grid};
-use quorate_types::{ChainId, RejectCode, RulesNumber, ShardId, Signature, SortedMap};
+use quorate_types::{
+    ChainId, PagedMap, PagedSet, RejectCode, RulesNumber, ShardId, Signature, SortedMap,
+};
 
 use super::{Facts, Market, is_over};
 use crate::authentic::Authenticator;
@@ -137,25 +139,25 @@ impl Market {
             feeds: Arc::new(feeds),
             instruments: Arc::default(),
             accounts: super::Accounts::default(),
-            sources: BTreeMap::new(),
-            orders: BTreeMap::new(),
-            budgets: BTreeMap::new(),
-            doubts: BTreeMap::new(),
-            decisions: BTreeMap::new(),
+            sources: PagedMap::new(),
+            orders: PagedMap::new(),
+            budgets: PagedMap::new(),
+            doubts: PagedMap::new(),
+            decisions: PagedMap::new(),
             ethereum: None,
-            cancels: BTreeMap::new(),
-            holds: BTreeMap::new(),
+            cancels: PagedMap::new(),
+            holds: PagedMap::new(),
             prices: Arc::default(),
-            holders: std::collections::BTreeSet::new(),
-            timers: std::collections::BTreeSet::new(),
-            doubts_of: std::collections::BTreeSet::new(),
+            holders: PagedSet::new(),
+            timers: PagedSet::new(),
+            doubts_of: PagedSet::new(),
             held: BTreeMap::new(),
             journal: Vec::new(),
             noted: super::Tally::default(),
             tally: super::Tally::default(),
             longs_before: 0,
             spares: Vec::new(),
-            dirty: std::collections::BTreeSet::new(),
+            dirty: PagedSet::new(),
             dirty_accounts: Vec::new(),
             events: Vec::new(),
             is_rehearsing: false,

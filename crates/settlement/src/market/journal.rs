@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use quorate_types::{AccountId, AssetId, FeedId, Hash32, InstrumentId, RejectCode, SortedMap};
+use quorate_types::{
+    AccountId, AssetId, FeedId, Hash32, InstrumentId, PagedMap, RejectCode, SortedMap,
+};
 
 use super::accounts::Slot;
 use super::{Market, Timer};
@@ -391,7 +393,7 @@ fn is_saved(journal: &[Undo], key: &EntryKey) -> bool {
     journal.iter().any(|undo| undo.key() == *key)
 }
 
-fn restore<K: Ord, V>(map: &mut std::collections::BTreeMap<K, V>, key: K, before: Option<V>) {
+fn restore<K: Ord, V>(map: &mut PagedMap<K, V>, key: K, before: Option<V>) {
     match before {
         Some(value) => {
             map.insert(key, value);

@@ -8,9 +8,7 @@
 //!
 //! Threads belong to the caller's [`Executor`].
 
-use std::collections::BTreeMap;
-
-use quorate_types::{InstrumentId, RejectCode};
+use quorate_types::{InstrumentId, PagedMap, RejectCode};
 
 use super::Market;
 use crate::applied::{Applied, Context};
@@ -82,7 +80,7 @@ impl Market {
     /// How many jobs at the front may be carried out in levels: up to the first that may change anything, or whose lots,
     /// with those of all before it, could reach a cap.
     fn count_together(&self, jobs: &[Job<'_>]) -> usize {
-        let mut declared = BTreeMap::new();
+        let mut declared = PagedMap::new();
         let mut reaches_cap = |(id, lots): (InstrumentId, u64)| {
             let total = declared.entry(id).or_insert(0_u64);
             *total = total.saturating_add(lots);
@@ -142,7 +140,7 @@ impl Market {
 
     /// Jobs by level, in their order.
     fn levels<'j, 'a>(&self, jobs: &'j mut [Job<'a>]) -> Vec<Vec<&'j mut Job<'a>>> {
-        let mut next: BTreeMap<EntryKey, usize> = BTreeMap::new();
+        let mut next: PagedMap<EntryKey, usize> = PagedMap::new();
         let mut levels: Vec<Vec<_>> = Vec::new();
         for job in jobs {
             let Access::Entries(keys) = &job.access else {

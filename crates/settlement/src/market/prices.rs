@@ -9,7 +9,7 @@ use quorate_margin::{
     AddOn, ArrayError, CELLS, Contract, Curve, Grid, Market as Underlying, RiskArray, Row,
     ScenarioTable, Svi, Terms, Window, floor_atoms, mark, risk_array, risk_arrays,
 };
-use quorate_types::{AssetId, FeedId, InstrumentId, RejectCode, SortedMap};
+use quorate_types::{AssetId, FeedId, InstrumentId, PagedMap, RejectCode, SortedMap};
 
 use super::Market;
 use crate::entity::{Collateral, Feed, FeedRound, Instrument, Life};
@@ -20,7 +20,7 @@ use crate::limits::INSTRUMENT_ID_MAX;
 pub(super) struct Prices {
     /// Counts changes of tables, so that caches know whether they are of the present one.
     pub(super) version: u64,
-    instruments: BTreeMap<InstrumentId, Priced>,
+    instruments: PagedMap<InstrumentId, Priced>,
     collateral: SortedMap<AssetId, Priced>,
     tables: Option<Tables>,
 }

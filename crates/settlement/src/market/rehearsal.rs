@@ -1,14 +1,13 @@
 //! What an operation would do, found out by doing it and taking it back; and where that leaves an account while others
 //! are pending. For admission and explanations: nothing here changes the state.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_margin::{
     Change, Explanation, FeedExplanation, Grid, LEGS_MAX, Lane, LaneId, Portfolio, ScenarioTable,
     VOLATILITIES, Verdict, explain, is_risk_reducing, surplus, upper,
 };
-use quorate_types::{AccountId, AssetId, Hash32, InstrumentId, RejectCode};
+use quorate_types::{AccountId, AssetId, Hash32, InstrumentId, PagedMap, RejectCode};
 
 use super::Market;
 use super::margin::{escrow_code, margin_code};
@@ -197,7 +196,7 @@ impl Market {
         prepared: &Prepared<'_>,
     ) -> Result<Vec<Rehearsed>, RejectCode> {
         let principals = prepared.signed.principals().into_iter();
-        let mut rehearsed: BTreeMap<_, _> = principals.map(|id| (id, Vec::new())).collect();
+        let mut rehearsed: PagedMap<_, _> = principals.map(|id| (id, Vec::new())).collect();
         for (fill, orders) in fills.chunks(1).zip(prepared.orders.chunks(1)) {
             let sides = [fill[0].buy.order.account, fill[0].sell.order.account];
             let before = sides.map(|id| self.portfolio_at(id));

@@ -1,9 +1,7 @@
 //! Trades between two accounts, and positions handed over.
 
-use std::collections::BTreeMap;
-
 use quorate_margin::{Change, SCALE, Transfer, check_price, fee, value_numerator};
-use quorate_types::{AccountId, InstrumentId, RejectCode};
+use quorate_types::{AccountId, InstrumentId, PagedMap, RejectCode};
 
 use super::judge::Before;
 use super::margin::{escrow_code, margin_code};
@@ -204,7 +202,7 @@ impl Market {
 /// How many positions an account had before legs, as the side with this sign sees them.
 fn positions_before(account: &Account, legs: &[Leg], sign: i64) -> usize {
     let held = account.positions.iter();
-    let mut lots: BTreeMap<_, _> = held.map(|(id, it)| (*id, i128::from(it.lots))).collect();
+    let mut lots: PagedMap<_, _> = held.map(|(id, it)| (*id, i128::from(it.lots))).collect();
     for leg in legs {
         *lots.entry(leg.instrument).or_default() -= i128::from(sign) * i128::from(leg.lots);
     }

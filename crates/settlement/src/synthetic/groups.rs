@@ -1,9 +1,7 @@
 //! What the oracle, the bridge and governance say, and what everybody may ask for then.
 
-use std::collections::BTreeSet;
-
 use quorate_margin::{AddOn, Contract, RATIO_SCALE, SVI_SCALE, SviParameters, Terms};
-use quorate_types::Decode;
+use quorate_types::{Decode, PagedSet};
 
 use super::FEED;
 use super::path::CRASH;
@@ -91,7 +89,7 @@ impl Step<'_> {
 
     /// Settlement prices, and payoffs page by page.
     fn expiries(&mut self) {
-        let mut expired = BTreeSet::new();
+        let mut expired = PagedSet::new();
         let mut settled = Vec::new();
         for (id, instrument) in self.market.instruments() {
             match (instrument.life, instrument.contract.terms().expiry_ms()) {

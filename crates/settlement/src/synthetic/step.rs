@@ -1,9 +1,7 @@
 //! The operations of one step while they are put together.
 
-use std::collections::BTreeMap;
-
 use quorate_crypto::threshold::ShareSecret;
-use quorate_types::{AccountId, DomainTag, IdentitySignature, InstrumentId, Signature};
+use quorate_types::{AccountId, DomainTag, IdentitySignature, InstrumentId, PagedMap, Signature};
 
 use super::cast::Person;
 use super::dice::Dice;
@@ -29,7 +27,7 @@ pub(super) struct Step<'a> {
     /// Instruments that can be traded now.
     pub(super) tradable: Vec<InstrumentId>,
     /// Next numbers of signers in this step.
-    numbers: BTreeMap<AccountId, u64>,
+    numbers: PagedMap<AccountId, u64>,
     operations: Vec<SignedOperation>,
     most: usize,
 }
@@ -54,7 +52,7 @@ impl<'a> Step<'a> {
             market,
             context,
             dice: Dice::new(generator.seed, stream),
-            numbers: BTreeMap::new(),
+            numbers: PagedMap::new(),
             operations: Vec::new(),
             most,
         }

@@ -26,8 +26,7 @@ impl Venue {
         if self.state.is_void(at) {
             return;
         }
-        let mut batches = self.state.batches.values();
-        let batch = batches.find(|batch| {
+        let batch = self.state.batches.values().find(|batch| {
             batch.operation == operation
                 || self.expired(batch).any(|form| form.operation == operation)
         });
@@ -104,7 +103,7 @@ impl Venue {
 
     fn renew(&mut self, mut batch: Batched) {
         // Those behind it were refused for want of it.
-        self.sent.split_off(&batch.batch);
+        drop(self.sent.split_off(&batch.batch));
         if batch.expired.len() >= EXPIRED_MAX.into() {
             batch.expired.remove(0);
         }

@@ -1,10 +1,8 @@
 //! How oracles divide the room for statements. Only execution finds out that a round cannot be priced, and anybody can bring that round
 //! again until it is stale: neither that, nor an oracle that signs without end, may keep out the prices of others.
 
-use std::collections::BTreeMap;
-
 use quorate_settlement::Body;
-use quorate_types::FeedId;
+use quorate_types::{FeedId, PagedMap};
 
 use crate::admission::AdmissionError;
 use crate::market::SharedMarket;
@@ -16,9 +14,9 @@ const AHEAD_MS: u64 = 10_000;
 /// What oracles have signed and is pending.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Oracles {
-    counts: BTreeMap<Party, usize>,
+    counts: PagedMap<Party, usize>,
     /// The newest round that was admitted of each feed, whatever became of it.
-    newest: BTreeMap<FeedId, Progress>,
+    newest: PagedMap<FeedId, Progress>,
 }
 
 /// For whom a statement counts.
@@ -85,8 +83,8 @@ impl Oracles {
     }
 
     pub(super) fn remove(&mut self, claim: OracleClaim) {
-        self.counts
-            .entry(claim.party)
-            .and_modify(|count| *count -= 1);
+        if let Some(count) = self.counts.get_mut(&claim.party) {
+            *count -= 1;
+        }
     }
 }

@@ -1,14 +1,12 @@
 //! The market's values as messages.
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use quorate_ledger::{AccountOutlook, PendingReasons};
 use quorate_margin::{FeedExplanation, Terms, Verdict};
 use quorate_rpc::settlement::v1;
 use quorate_rpc::types::v1 as types;
 use quorate_settlement::{Account, Feed, FeedPrices, Instrument, Life, Status};
-use quorate_types::{AccountId, Encode, FeedId, InstrumentId, RejectCode};
+use quorate_types::{AccountId, Encode, FeedId, InstrumentId, PagedSet, RejectCode};
 
 fn copied(bytes: impl AsRef<[u8]>) -> Bytes {
     Bytes::copy_from_slice(bytes.as_ref())
@@ -34,7 +32,7 @@ pub(super) fn account(account: &Account) -> v1::Account {
         next_sequence: Some(*next),
     });
     let assets = account.free.keys().chain(account.collateral.keys());
-    let assets: BTreeSet<_> = assets.copied().collect();
+    let assets: PagedSet<_> = assets.copied().collect();
     let balances = assets.into_iter().map(|asset| v1::Balance {
         asset: Some(asset.0),
         free_atoms: account.free_of(asset).to_string(),

@@ -2,10 +2,8 @@
 //!
 //! Entry h is the hash of the header at height h, which the header above names as its previous one.
 
-use std::collections::BTreeMap;
-
 use quorate_store::tables::{Batch, Table, Tables};
-use quorate_types::{Hash32, Header, Height, Peaks, Subtree, Subtrees};
+use quorate_types::{Hash32, Header, Height, PagedMap, Peaks, Subtree, Subtrees};
 
 use super::super::error::NodeError;
 use super::Archive;
@@ -17,7 +15,7 @@ const SUBTREES: Table = Table("subtrees");
 /// What is stored, and what the same batch adds.
 struct Written<'a> {
     tables: &'a Tables,
-    fresh: BTreeMap<u64, Hash32>,
+    fresh: PagedMap<u64, Hash32>,
 }
 
 impl Subtrees for Written<'_> {

@@ -15,7 +15,7 @@ pub(crate) struct Pool {
 
 /// Who looks at what is offered: markets take operations besides.
 enum Door {
-    Payments(Admission),
+    Payments(Box<Admission>),
     Market(Box<MarketAdmission>),
 }
 
@@ -30,7 +30,7 @@ impl Pool {
             }
             None => {
                 let admission = Admission::new(ME, snapshot, limits);
-                Door::Payments(admission.from_epoch(ledger.epoch()))
+                Door::Payments(Box::new(admission.from_epoch(ledger.epoch())))
             }
         };
         Self {
