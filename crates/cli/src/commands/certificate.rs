@@ -204,8 +204,7 @@ async fn verify(
     };
     output::print(json, &verdict, |verdict| {
         let not_void = verdict.not_void.as_ref();
-        let not_void =
-            not_void.map_or_else(String::new, |it| format!(", and not void {}", it.text()));
+        let not_void = not_void.map_or_else(String::new, |it| format!(", not void {}", it.text()));
         format!(
             "height {} of chain {} is final{not_void}; {whose}",
             verdict.height, verdict.chain

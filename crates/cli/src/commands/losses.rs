@@ -120,7 +120,7 @@ impl NotVoid {
         match self.anchored_at {
             None => format!("as of height {height} of epoch {epoch}, at {time}"),
             Some(at) => format!(
-                "for good: the beacon has anchored height {height} of epoch {epoch}, at its own height {at}"
+                "and never will be: the beacon has anchored height {height} of epoch {epoch}, at its own height {at}"
             ),
         }
     }
@@ -132,15 +132,27 @@ async fn until_taken<T>(
     attempt: impl AsyncFn() -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     loop {
-        let refusal = match attempt().await {
-            Err(failure) if matches!(failure.kind(), Kind::Rejected | Kind::InDoubt) => failure,
-            ended => return ended,
+        let failure = match attempt().await {
+            Err(failure) => failure,
+            taken => return taken,
+        };
+        // Not the beacon's own words: it calls a certificate of a term that it has ended a contradiction.
+        let reason = match failure.kind() {
+            Kind::Rejected => Some(
+                "the beacon takes no certificate of this validator. That is behind, or its committee is handing over, or its shard \
+                 has stopped, which `quorate validator list` tells at the beacon",
+            ),
+            Kind::InDoubt => Some("the beacon does not answer in time"),
+            // A full pool, or a validator that starts its next term.
+            Kind::Endpoint => None,
+            _ => return Err(failure),
         };
         if Instant::now() >= end {
-            let error = anyhow!("not void so far, but not known to be anchored: {refusal}");
-            let advice = "The validator may be behind, or its shard stopped: ask again, or another one. \
-                          `quorate validator list`, at the beacon, names stopped shards.";
-            return Err(Failure::new(Kind::Incomplete, error).advise(advice.to_owned()));
+            return Err(reason.map_or(failure, |reason| {
+                let error =
+                    anyhow!("not void so far, and not known to be anchored: {reason}. Ask again");
+                Failure::new(Kind::Incomplete, error)
+            }));
         }
         sleep(AGAIN).await;
     }
@@ -191,7 +203,9 @@ mod tests {
             let ended = until_taken(Instant::now() + WAIT, attempt).await;
             ended.map_err(|failure| failure.kind())
         };
-        assert_eq!(after(&[Kind::Rejected, Kind::InDoubt]).await, Ok(()));
+        let passing = [Kind::Rejected, Kind::InDoubt, Kind::Endpoint];
+        assert_eq!(after(&passing).await, Ok(()));
+        assert_eq!(after(&[Kind::Endpoint; 100]).await, Err(Kind::Endpoint));
         assert_eq!(after(&[Kind::Rejected; 100]).await, Err(Kind::Incomplete));
         // The shard is lost meanwhile, or somebody lies.
         for kind in [Kind::Void, Kind::Unverified] {
