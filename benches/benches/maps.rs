@@ -27,7 +27,7 @@ macro_rules! measure {
 
 fn main() {
     println!("   entries  job      pages, ns  tree, ns  ratio");
-    for count in [10_000u32, 100_000, 1_000_000, 10_000_000] {
+    for count in [10_000u32, 100_000, 1_000_000] {
         let keys = (0..count).map(|number| TransactionId::of_bytes(&number.to_le_bytes()));
         let keys: Vec<_> = keys.collect();
         let (pages, tree) = (measure!(PagedMap, &keys), measure!(BTreeMap, &keys));
