@@ -162,6 +162,10 @@ impl Beacon {
             return BeaconError::TwoLast { shard, last };
         }
         if header.height > last {
+            // A record has ended the term. Its committee certifies on in good faith until it hears of that.
+            if ended.header.is_none() {
+                return wrong;
+            }
             return BeaconError::AboveLast {
                 shard,
                 last,

@@ -256,7 +256,7 @@ pub enum BeaconError {
     },
 
     // Anchors.
-    /// It is of a term that is not, or no longer, known.
+    /// It is of a term that is not known, or over.
     #[error("a certificate of term {found} of shard {shard}, whose term is {expected}")]
     WrongTerm {
         /// The shard.
@@ -288,7 +288,7 @@ pub enum BeaconError {
         /// The shard.
         shard: ShardId,
     },
-    /// The term ended below this height. With the term's last certificate this is fraud.
+    /// The term's last certificate is of a lower height. The two are fraud.
     #[error("height {found} of a term of shard {shard} that ended at {last}")]
     AboveLast {
         /// The shard.

@@ -136,7 +136,6 @@ async fn until_taken<T>(
             Err(failure) => failure,
             taken => return taken,
         };
-        // Not the beacon's own words: it calls a certificate of a term that it has ended a contradiction.
         let reason = match failure.kind() {
             Kind::Rejected => Some(
                 "the beacon takes no certificate of this validator. That is behind, or its committee is handing over, or its shard \

@@ -178,7 +178,7 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     assert_eq!(walk.beacon.stopped(SHARD), None);
     // What the committee before says now never happened.
     let late = walk.refuse(anchor(certificate(&sitting, 7, NONE, 0)));
-    assert!(matches!(late, BeaconError::AboveLast { .. }), "{late}");
+    assert!(matches!(late, BeaconError::WrongTerm { .. }), "{late}");
     walk.take(anchor(certificate(&begun, 7, NONE, 0)));
 }
 
@@ -207,7 +207,7 @@ fn what_is_void_stays_void_when_the_next_committee_is_lost_too() {
     }
     assert!(walk.beacon.stopped(SHARD).is_some());
     let void = walk.refuse(anchor(naming(&sitting, 9, first_record())));
-    assert!(matches!(void, BeaconError::AboveLast { .. }), "{void}");
+    assert!(matches!(void, BeaconError::WrongTerm { .. }), "{void}");
     walk.take(anchor(last.clone()));
     assert_eq!(walk.beacon.stopped(SHARD).unwrap().shown, Some(Height(4)));
 
@@ -224,7 +224,7 @@ fn what_is_void_stays_void_when_the_next_committee_is_lost_too() {
     }
     assert_eq!(walk.beacon.key(SHARD).unwrap().epoch, Epoch(2));
     let void = walk.refuse(anchor(naming(&sitting, 9, first_record())));
-    assert!(matches!(void, BeaconError::AboveLast { .. }), "{void}");
+    assert!(matches!(void, BeaconError::WrongTerm { .. }), "{void}");
     walk.take(anchor(last));
     assert_eq!(walk.beacon.stopped(SHARD).unwrap().shown, Some(Height(4)));
     let bytes = walk.beacon.to_bytes();

@@ -228,7 +228,7 @@ fn nobody_sits_who_was_not_drawn() {
     assert_eq!(refused(&mut walk, &proof), nobody);
     // Its term is over, wherever the shard has come to.
     let late = walk.refuse(anchor(certificate_of(&sitting, 12)));
-    assert!(matches!(late, BeaconError::AboveLast { .. }), "{late}");
+    assert!(matches!(late, BeaconError::WrongTerm { .. }), "{late}");
 }
 
 #[test]
