@@ -90,21 +90,10 @@ impl<K, V> PagedMap<K, V> {
     }
 
     fn retain_by(&mut self, keep: &mut dyn FnMut(&K, &mut V) -> bool) {
-        // Pages below `kept` are done, and those from there to `next` empty.
-        let (mut kept, half) = (0, self.full() / 2);
-        for next in 0..self.pages.len() {
-            let mut page = mem::take(&mut self.pages[next]);
-            self.len -= page.len();
+        let map = Thinning(self);
+        for page in &mut map.0.pages {
             page.retain_mut(|(key, value)| keep(key, value));
-            self.len += page.len();
-            if kept > 0 && self.pages[kept - 1].len() + page.len() <= half {
-                self.pages[kept - 1].append(&mut page);
-            } else if !page.is_empty() {
-                self.pages[kept] = page;
-                kept += 1;
-            }
         }
-        self.pages.truncate(kept);
     }
 
     /// Removes all entries.
@@ -330,6 +319,30 @@ impl<K: Ord, V> PagedMap<K, V> {
             }
         }
         Err(Place { page, at })
+    }
+}
+
+/// A map whose pages lose any number of entries. It is whole again when this is dropped, also by a panic.
+struct Thinning<'a, K, V>(&'a mut PagedMap<K, V>);
+
+impl<K, V> Drop for Thinning<'_, K, V> {
+    fn drop(&mut self) {
+        let half = self.0.full() / 2;
+        let PagedMap { pages, len } = self.0;
+        // Pages below `kept` are done, and those from there to `next` empty.
+        let mut kept = 0;
+        *len = 0;
+        for next in 0..pages.len() {
+            let mut page = mem::take(&mut pages[next]);
+            *len += page.len();
+            if kept > 0 && pages[kept - 1].len() + page.len() <= half {
+                pages[kept - 1].append(&mut page);
+            } else if !page.is_empty() {
+                pages[kept] = page;
+                kept += 1;
+            }
+        }
+        pages.truncate(kept);
     }
 }
 

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::hash::BuildHasher;
 use core::ops::Bound;
 use std::hash::RandomState;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -109,6 +110,19 @@ fn pages_grow_when_there_are_very_many_and_are_joined_all_the_same() {
     assert!(set.pages.len() < pages);
     let left = set.range(last..).map(|(key, ())| *key);
     assert!(left.eq((last..COUNT).filter(is_kept)));
+}
+
+#[test]
+fn a_panic_while_entries_are_judged_leaves_those_that_were_not() {
+    let mut map: PagedMap<_, _> = (0..KEYS).map(|key| (key, key)).collect();
+    let keep = |key: &u16, _: &mut u16| {
+        assert!(*key < 300, "no further");
+        key.is_multiple_of(50)
+    };
+    assert!(catch_unwind(AssertUnwindSafe(|| map.retain(keep))).is_err());
+    require_paged(&map);
+    let left = (0..300).step_by(50).chain(300..KEYS);
+    assert!(map.keys().copied().eq(left));
 }
 
 proptest! {
