@@ -196,7 +196,8 @@ async fn attend(
             house.kill().await?;
         }
         house.require_running()?;
-        notes.note(&format!("{:4} s", start.elapsed().as_secs()));
+        let passed = start.elapsed().as_secs();
+        notes.progress(&format!("trading, {passed} of {seconds} s"));
     }
     notes.note("trading is over; waiting for the chain");
     let _ = stop.send(true);
