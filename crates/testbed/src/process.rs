@@ -95,21 +95,36 @@ impl Committee {
     async fn wait_until_all_answer(&mut self) -> Result<(), Failure> {
         let end = Instant::now() + START;
         for position in 0..self.members.len() {
-            let endpoint = self.members[position].public.clone();
-            loop {
-                self.require_all_running()?;
-                let answer = match Client::connect(&endpoint).await {
-                    Ok(client) => client.info().await.map(|_| ()),
-                    Err(failure) => Err(failure),
-                };
-                match answer {
-                    Ok(()) => break,
-                    Err(failure) if Instant::now() > end => return Err(failure),
-                    Err(_) => tokio::time::sleep(POLL).await,
-                }
-            }
+            let info = async |client: Client| client.info().await.map(drop);
+            self.wait_for_answer(position, end, info).await?;
         }
         Ok(())
+    }
+
+    /// Waits until the first validator has a certificate. Before that nobody can read an account there, or pay.
+    pub(crate) async fn wait_for_certificate(&mut self) -> Result<(), Failure> {
+        let newest = async |client: Client| client.certificate(None).await.map(drop);
+        self.wait_for_answer(0, Instant::now() + START, newest)
+            .await
+    }
+
+    async fn wait_for_answer(
+        &mut self,
+        position: usize,
+        end: Instant,
+        ask: impl AsyncFn(Client) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        loop {
+            self.require_all_running()?;
+            let answer = match Client::connect(&self.members[position].public).await {
+                Ok(client) => ask(client).await,
+                Err(failure) => Err(failure),
+            };
+            if answer.is_ok() || Instant::now() > end {
+                return answer;
+            }
+            tokio::time::sleep(POLL).await;
+        }
     }
 
     pub(crate) fn members(&self) -> &[Member] {

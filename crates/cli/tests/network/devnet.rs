@@ -300,8 +300,6 @@ async fn what_a_devnet_prints_for_other_terminals_pays_and_verifies() {
         shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
         shell.env_clear().output().unwrap()
     };
-    let certifies = async || typed("quorate certificate show").status.success();
-    until("the first certificate", || exports.clone(), certifies).await;
     let paid = json(&typed(&payment));
     assert_eq!(
         (&paid["status"], &paid["verified"]),

@@ -7,6 +7,9 @@ use crate::layout::Network;
 /// A lane that no load uses.
 const FREE_LANE: u16 = 99;
 
+/// What a devnet does before it shows commands, which would fail until then.
+pub(super) const FIRST_CERTIFICATE: &str = "waiting for the first certificate";
+
 /// Stands below payments, on a line of its own: not all shells take comments.
 pub(super) const LANES: &str = "--lane keeps your payments apart from the devnet's own: each lane has its own sequence numbers";
 
