@@ -13,7 +13,8 @@ pub(super) const PAGE: usize = 64;
 /// Then it takes one entry for so many pages.
 const PAGES_AN_ENTRY: usize = 128;
 
-/// A map of many entries, as a list sorted by key and cut into pages. Where the cuts are shows in no answer.
+/// A map of many entries, as a list sorted by key and cut into pages. Where the cuts are shows only in the `size_hint` and
+/// `Debug` of its iterators.
 pub struct PagedMap<K, V> {
     /// None is empty. Two neighbours have more than half a page together, which bounds the memory of an entry.
     pub(super) pages: Vec<Vec<(K, V)>>,
