@@ -15,7 +15,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
-use super::hints::{FIRST_CERTIFICATE, LANES, certificate, exports, payment};
+use super::hints::{self, LANES, certificate, exports, payment};
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::accounts::require_executed;
@@ -71,7 +71,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         None
     };
     let mut committee = Committee::start(&network).await?;
-    telling(FIRST_CERTIFICATE, committee.wait_for_certificate()).await?;
+    hints::until_they_work(&mut committee).await?;
     tell!(
         "for other terminals:\n  {}\n  {}\n  {}\n{LANES}",
         exports(&network),

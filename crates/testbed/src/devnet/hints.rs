@@ -1,17 +1,23 @@
 //! Lines that people copy into another terminal to use a devnet.
 
+use quorate_console::failure::Failure;
 use quorate_console::shell::quoted;
 
 use crate::layout::Network;
+use crate::process::Committee;
+use crate::watch::telling;
 
 /// A lane that no load uses.
 const FREE_LANE: u16 = 99;
 
-/// What a devnet does before it shows commands, which would fail until then.
-pub(super) const FIRST_CERTIFICATE: &str = "waiting for the first certificate";
-
 /// Stands below payments, on a line of its own: not all shells take comments.
 pub(super) const LANES: &str = "--lane keeps your payments apart from the devnet's own: each lane has its own sequence numbers";
+
+/// Waits until commands can be shown: they fail while nothing is certified.
+pub(super) async fn until_they_work(committee: &mut Committee) -> Result<(), Failure> {
+    let certified = committee.wait_for_certificate();
+    telling("waiting for the first certificate", certified).await
+}
 
 /// Has commands talk to a chain: to its first validator, which a devnet neither replaces nor loses.
 pub(super) fn exports(network: &Network) -> String {

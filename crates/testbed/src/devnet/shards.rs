@@ -26,7 +26,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use super::args::DevnetArgs;
 use super::directory::Directory;
 use super::epochs::{Epochs, SETTLED, are_settled};
-use super::hints::{FIRST_CERTIFICATE, LANES, exports, payment};
+use super::hints::{self, LANES, exports, payment};
 use super::loss::Loss;
 use super::market::visits::Visits;
 use super::swaps::Swaps;
@@ -96,7 +96,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         committees.push(announcing(&starting, Committee::start(network)).await?);
     }
     for committee in &mut committees {
-        telling(FIRST_CERTIFICATE, committee.wait_for_certificate()).await?;
+        hints::until_they_work(committee).await?;
     }
     for network in network.all() {
         tell!(

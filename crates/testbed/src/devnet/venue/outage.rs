@@ -101,7 +101,7 @@ impl<'a> Outage<'a> {
         self.stop_beacon(committee, notes).await?;
         waiting(notes, "the new committee certifies a trade", trade()).await?;
         notes.keep(&format!(
-            "the loss is over. What the lost committee certified last still verifies, and is void. While this runs:\n  {hint}"
+            "the loss is over, and the beacon stays away. What the lost committee certified last still verifies, and is void. While this runs:\n  {hint}"
         ));
         Ok(())
     }
