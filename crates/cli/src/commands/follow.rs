@@ -195,8 +195,8 @@ fn not_carried(channel: &Channel, shard: ShardId) -> Failure {
         )
     } else {
         anyhow!(
-            "nobody has carried it to shard {shard} yet: `quorate shard status` says whether that goes on, and \
-             `quorate doctor` whether its validators reach this shard"
+            "nobody has carried it to shard {shard} yet: `quorate shard status`, with --shard SHARD=URL for each shard, says \
+             whether that goes on, and `quorate doctor` whether its validators reach this shard"
         )
     };
     Failure::new(Kind::Incomplete, error)

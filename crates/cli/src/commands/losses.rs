@@ -9,6 +9,7 @@ use quorate_console::beacon::{self, BeaconState, read_network};
 use quorate_console::client::Client;
 use quorate_console::epoch;
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::tell;
 use quorate_console::trust::Trust;
 use quorate_types::{Certificate, Epoch, Height, Losses, ShardId};
 use serde::Serialize;
@@ -16,7 +17,7 @@ use tokio::time::{Instant, sleep};
 
 use super::time::time_of;
 
-/// How long the beacon may refuse: it does while a committee turns.
+/// How long the beacon may refuse: it does while a committee turns, or stands still.
 const WAIT: Duration = Duration::from_secs(30);
 /// How soon it is shown a newer certificate then.
 const AGAIN: Duration = Duration::from_secs(1);
@@ -131,6 +132,7 @@ async fn until_taken<T>(
     end: Instant,
     attempt: impl AsyncFn() -> Result<T, Failure>,
 ) -> Result<T, Failure> {
+    let mut is_told = false;
     loop {
         let failure = match attempt().await {
             Err(failure) => failure,
@@ -139,7 +141,7 @@ async fn until_taken<T>(
         let reason = match failure.kind() {
             Kind::Rejected => Some(
                 "the beacon takes no certificate of this validator. That is behind, or its committee is handing over, or its shard \
-                 has stopped, which `quorate validator list` tells at the beacon",
+                 stands still",
             ),
             Kind::InDoubt => Some("the beacon does not answer in time"),
             // A full pool, or a validator that starts its next term.
@@ -152,6 +154,14 @@ async fn until_taken<T>(
                     anyhow!("not void so far, and not known to be anchored: {reason}. Ask again");
                 Failure::new(Kind::Incomplete, error)
             }));
+        }
+        if !is_told {
+            let reason = reason.map_or_else(|| failure.to_string(), str::to_owned);
+            tell!(
+                "not anchored yet, trying for {} s: {reason}",
+                WAIT.as_secs()
+            );
+            is_told = true;
         }
         sleep(AGAIN).await;
     }

@@ -176,7 +176,9 @@ impl Handed<'_> {
                 ))
             }
             (Some(RejectCode::ChannelFull), _) => {
-                refused.advise("`quorate shard status` tells which shard it is, and why.".into())
+                let advice = "This tells which shard it is, and why, given a validator of each:\n  \
+                              quorate shard status --shard 1=URL --shard 2=URL ...";
+                refused.advise(advice.into())
             }
             _ => refused,
         };
