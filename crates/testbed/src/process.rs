@@ -18,6 +18,8 @@ use crate::program::{self, last_lines};
 
 /// How long validators may take to answer for the first time.
 const START: Duration = Duration::from_secs(60);
+/// And to certify for the first time, though a hundred of them share a machine.
+const FIRST_CERTIFICATE: Duration = Duration::from_secs(600);
 /// How long validators may take to stop when asked to.
 const STOP: Duration = Duration::from_secs(15);
 /// How often to look again.
@@ -104,8 +106,15 @@ impl Committee {
     /// Waits until the first validator has a certificate. Before that nobody can read an account there, or pay.
     pub(crate) async fn wait_for_certificate(&mut self) -> Result<(), Failure> {
         let newest = async |client: Client| client.certificate(None).await.map(drop);
-        self.wait_for_answer(0, Instant::now() + START, newest)
-            .await
+        let end = Instant::now() + FIRST_CERTIFICATE;
+        match self.wait_for_answer(0, end, newest).await {
+            Err(failure) if failure.kind() == Kind::Endpoint => {
+                let seconds = FIRST_CERTIFICATE.as_secs();
+                let error = anyhow!("nothing was certified in {seconds} s: {failure}");
+                Err(Failure::new(Kind::NothingCommitted, error))
+            }
+            other => other,
+        }
     }
 
     async fn wait_for_answer(
