@@ -18,7 +18,7 @@ use crate::program::{self, last_lines};
 
 /// How long validators may take to answer for the first time.
 const START: Duration = Duration::from_secs(60);
-/// And to certify for the first time, though a hundred of them share a machine.
+/// How long they may take to certify for the first time: a devnet may have 128 on one machine.
 const FIRST_CERTIFICATE: Duration = Duration::from_secs(600);
 /// How long validators may take to stop when asked to.
 const STOP: Duration = Duration::from_secs(15);
