@@ -18,12 +18,11 @@ use crate::program::{self, last_lines};
 
 /// How long validators may take to answer for the first time.
 const START: Duration = Duration::from_secs(60);
-/// How long they may take to certify for the first time: a devnet may have 128 on one machine.
-const FIRST_CERTIFICATE: Duration = Duration::from_secs(600);
 /// How long validators may take to stop when asked to.
 const STOP: Duration = Duration::from_secs(15);
 /// How often to look again.
 const POLL: Duration = Duration::from_millis(50);
+
 /// The processes of a committee. They end with this one, however it ends: each watches its standard input, whose other
 /// end is held here.
 pub(crate) struct Committee {
@@ -104,13 +103,15 @@ impl Committee {
     }
 
     /// Waits until the first validator has a certificate. Before that nobody can read an account there, or pay.
-    pub(crate) async fn wait_for_certificate(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn wait_for_certificate(&mut self, most: Duration) -> Result<(), Failure> {
         let newest = async |client: Client| client.certificate(None).await.map(drop);
-        let end = Instant::now() + FIRST_CERTIFICATE;
-        match self.wait_for_answer(0, end, newest).await {
+        match self.wait_for_answer(0, Instant::now() + most, newest).await {
             Err(failure) if failure.kind() == Kind::Endpoint => {
-                let seconds = FIRST_CERTIFICATE.as_secs();
-                let error = anyhow!("nothing was certified in {seconds} s: {failure}");
+                let (name, seconds) = (&self.members[0].name, most.as_secs());
+                let log = last_lines(&self.logs[0]);
+                let error = anyhow!(
+                    "{name} has shown no certificate in {seconds} s: is this machine too busy? --keep leaves all logs; its own ends with:\n{log}"
+                );
                 Err(Failure::new(Kind::NothingCommitted, error))
             }
             other => other,
@@ -301,5 +302,42 @@ fn member(files: &ValidatorFiles, pid: Option<u32>) -> Member {
         peer: format!("https://{}", files.listen.peer),
         metrics: format!("http://{}/metrics", files.listen.metrics),
         http: files.listen.http.map(|http| format!("http://{http}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_committee_that_shows_no_certificate_is_given_up_with_its_log() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let public = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(async move { while listener.accept().await.is_ok() {} });
+        let log = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&log, "waiting for peers\n").unwrap();
+        let mut committee = Committee {
+            program: PathBuf::new(),
+            children: Vec::new(),
+            members: vec![Member {
+                name: "validator-0".into(),
+                pid: 0,
+                public,
+                admin: String::new(),
+                peer: String::new(),
+                metrics: String::new(),
+                http: None,
+            }],
+            logs: vec![log.path().into()],
+            standing_by: None,
+        };
+        let (began, most) = (Instant::now(), 3 * POLL);
+        let failure = committee.wait_for_certificate(most).await.unwrap_err();
+        assert!(began.elapsed() >= most);
+        assert_eq!(failure.kind(), Kind::NothingCommitted);
+        let story = failure.to_string();
+        assert!(story.ends_with(":\nwaiting for peers"), "{story}");
     }
 }

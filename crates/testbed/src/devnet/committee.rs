@@ -71,7 +71,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         None
     };
     let mut committee = Committee::start(&network).await?;
-    hints::until_they_work(&mut committee).await?;
+    hints::until_they_work(std::slice::from_mut(&mut committee)).await?;
     tell!(
         "for other terminals:\n  {}\n  {}\n  {}\n{LANES}",
         exports(&network),

@@ -1,5 +1,7 @@
 //! Lines that people copy into another terminal to use a devnet.
 
+use std::time::Duration;
+
 use quorate_console::failure::Failure;
 use quorate_console::shell::quoted;
 
@@ -9,14 +11,22 @@ use crate::watch::telling;
 
 /// A lane that no load uses.
 const FREE_LANE: u16 = 99;
+/// How long a first certificate may take, for each validator on this machine, and at most.
+const SECONDS_EACH: usize = 20;
+const SECONDS_MAX: usize = 600;
 
 /// Stands below payments, on a line of its own: not all shells take comments.
 pub(super) const LANES: &str = "--lane keeps your payments apart from the devnet's own: each lane has its own sequence numbers";
 
 /// Waits until commands can be shown: they fail while nothing is certified.
-pub(super) async fn until_they_work(committee: &mut Committee) -> Result<(), Failure> {
-    let certified = committee.wait_for_certificate();
-    telling("waiting for the first certificate", certified).await
+pub(super) async fn until_they_work(committees: &mut [Committee]) -> Result<(), Failure> {
+    let validators: usize = committees.iter().map(|it| it.members().len()).sum();
+    let most = Duration::from_secs((SECONDS_EACH * validators).min(SECONDS_MAX) as u64);
+    for committee in committees {
+        let certified = committee.wait_for_certificate(most);
+        telling("waiting for the first certificate", certified).await?;
+    }
+    Ok(())
 }
 
 /// Has commands talk to a chain: to its first validator, which a devnet neither replaces nor loses.

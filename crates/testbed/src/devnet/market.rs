@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use super::args::DevnetArgs;
 use super::chain::Chain;
 use super::directory::Directory;
-use super::hints::{self, exports};
+use super::hints::{self, certificate, exports};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::{Compared, compare};
 use crate::interrupt::listen_for_ctrl_c;
@@ -79,8 +79,12 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
     let (network, key) = Box::pin(Network::create(directory.path(), &plan)).await?;
     tell!("{}", key.text());
     let mut committee = Committee::start(&network).await?;
-    hints::until_they_work(&mut committee).await?;
-    tell!("for other terminals:\n  {}", exports(&network));
+    hints::until_they_work(std::slice::from_mut(&mut committee)).await?;
+    tell!(
+        "for other terminals:\n  {}\n  {}",
+        exports(&network),
+        certificate(&network)
+    );
     let ran = Box::pin(attend(args, &network, &mut committee, cast)).await;
     committee.stop().await;
     let ran = ran?;

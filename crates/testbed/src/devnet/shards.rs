@@ -26,7 +26,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use super::args::DevnetArgs;
 use super::directory::Directory;
 use super::epochs::{Epochs, SETTLED, are_settled};
-use super::hints::{self, LANES, exports, payment};
+use super::hints::{self, LANES, certificate, exports, payment};
 use super::loss::Loss;
 use super::market::visits::Visits;
 use super::swaps::Swaps;
@@ -95,9 +95,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         );
         committees.push(announcing(&starting, Committee::start(network)).await?);
     }
-    for committee in &mut committees {
-        hints::until_they_work(committee).await?;
-    }
+    hints::until_they_work(&mut committees).await?;
     for network in network.all() {
         tell!(
             "for other terminals, {}:\n  {}",
@@ -107,6 +105,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
         if network.genesis.execution == Execution::Ledger {
             tell!("  {}", payment(network));
         }
+        tell!("  {}", certificate(network));
     }
     tell!("{LANES}");
     let attended = attend(&args, network, &shards, &mut committees, turns);
