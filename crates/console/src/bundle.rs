@@ -48,21 +48,44 @@ impl KeyArgs {
     }
 }
 
-/// Verifies a bundle under whichever key was given, and says whose that is.
+/// What a key says of a bundle.
+pub struct Verdict {
+    /// What it proves, or why it proves nothing.
+    pub verified: Result<VerifiedBundle, LightError>,
+    /// For people: whose word the key is.
+    pub source: String,
+    /// Whether its chain is known to be of a network with a beacon.
+    pub has_beacon: bool,
+}
+
+impl Verdict {
+    /// What a chain's key says.
+    #[must_use]
+    pub fn under(trust: Trust, bytes: &[u8]) -> Self {
+        Self {
+            verified: trust.key.verify_bundle(bytes),
+            has_beacon: trust.key.has_beacon(),
+            source: trust.source,
+        }
+    }
+}
+
+/// Verifies a bundle under whichever key was given.
 ///
 /// # Errors
 /// [`Failure`].
-pub fn verify(
-    bytes: &[u8],
-    bundle: &ProofBundle,
-    args: &KeyArgs,
-) -> Result<(Result<VerifiedBundle, LightError>, String), Failure> {
+pub fn verify(bytes: &[u8], bundle: &ProofBundle, args: &KeyArgs) -> Result<Verdict, Failure> {
     let (shard, _) = bundle.key.place();
     let genesis = args.genesis_file();
+    let given = |verified| Verdict {
+        verified,
+        source: "the command line".into(),
+        has_beacon: args.beacon_key.is_some(),
+    };
     match (args.chain, &args.beacon_key, &args.group_key, genesis) {
         (Some(chain), Some(key), _, _) => {
             let beacon = TrustedBeacon::new(chain, key).or_fail(Kind::Usage)?;
-            Ok((beacon.verify_bundle(bytes), "the command line".into()))
+            Ok(given(beacon.verify_bundle(bytes)))
         }
         (Some(chain), None, Some(key), _) => {
             // Whoever pins a key without a genesis file knows the chain and nothing of shards and epochs.
@@ -73,7 +96,7 @@ pub fn verify(
                 );
                 return Err(Failure::new(Kind::Unverified, error));
             }
-            Ok((key.verify_bundle(bytes), "the command line".into()))
+            Ok(given(key.verify_bundle(bytes)))
         }
         (None, _, _, Some(path)) => verify_under(&path, bytes),
         _ => {
@@ -85,14 +108,11 @@ pub fn verify(
     }
 }
 
-/// What a genesis file says of a proof: under the key of any shard of its network, or of the beacon. And whose word that is.
+/// What a genesis file says of a proof: under the key of any shard of its network, or of the beacon.
 ///
 /// # Errors
 /// [`Failure`].
-pub fn verify_under(
-    path: &Path,
-    bytes: &[u8],
-) -> Result<(Result<VerifiedBundle, LightError>, String), Failure> {
+pub fn verify_under(path: &Path, bytes: &[u8]) -> Result<Verdict, Failure> {
     let genesis = genesis_file::read(path).or_fail(Kind::File)?;
     let source = format!("the genesis file {}", path.display());
     let bundle = ProofBundle::from_file(bytes).or_fail(Kind::File)?;
@@ -104,7 +124,7 @@ pub fn verify_under(
     }
     let Some(network) = &genesis.network else {
         let trust = Trust::from_genesis(&genesis, source)?;
-        return Ok((trust.key.verify_bundle(bytes), trust.source));
+        return Ok(Verdict::under(trust, bytes));
     };
     let verified = match (&bundle.key, &network.beacon) {
         (KeySource::Beacon(_), Some(beacon)) => {
@@ -116,7 +136,11 @@ pub fn verify_under(
             shards.key(shard)?.verify_bundle(bytes)
         }
     };
-    Ok((verified, source))
+    Ok(Verdict {
+        verified,
+        source,
+        has_beacon: network.beacon.is_some(),
+    })
 }
 
 /// What takes the place of a proof's key for whoever holds the beacon's.

@@ -13,7 +13,7 @@ use quorate_files::{genesis_file, text};
 use quorate_types::{Certificate, Decode, Encode, EpochProof, Height, ProofBundle, ThresholdKey};
 use serde::Serialize;
 
-use super::losses::{Asking, NotVoid};
+use super::losses::{Asking, NotVoid, remind};
 use crate::args::{CertificateCommand, TrustArgs};
 use crate::shown::ShownCertificate;
 
@@ -210,5 +210,9 @@ async fn verify(
             verdict.height, verdict.chain
         )
     })?;
+    if verdict.not_void.is_none() {
+        let has_beacon = trust.key.has_beacon() || shown.vouched.is_some();
+        remind(header.shard, has_beacon);
+    }
     Ok(())
 }

@@ -58,7 +58,7 @@ impl<'a> Asking<'a> {
         let genesis = genesis.context("--losses and --anchor need --genesis FILE");
         let genesis = genesis.or_fail(Kind::Usage)?;
         let trust = Trust::of_shard(genesis, shard)?;
-        if self.beacon.is_some() && (shard == ShardId::BEACON || !trust.key.has_beacon()) {
+        if self.beacon.is_some() && !can_be_lost(shard, trust.key.has_beacon()) {
             let error = anyhow!(
                 "only a shard of a network with a beacon is anchored. No loss makes this chain's heights void: leave --anchor out"
             );
@@ -124,6 +124,20 @@ impl NotVoid {
                 "and never will be: the beacon has anchored height {height} of epoch {epoch}, at its own height {at}"
             ),
         }
+    }
+}
+
+/// Only a beacon gives a chain another committee, and never to its own.
+fn can_be_lost(shard: ShardId, has_beacon: bool) -> bool {
+    has_beacon && shard != ShardId::BEACON
+}
+
+/// Says what a good signature leaves open, to whoever has not asked.
+pub(super) fn remind(shard: ShardId, has_beacon: bool) {
+    if can_be_lost(shard, has_beacon) {
+        tell!(
+            "note: a loss of shard {shard} can make this void. --losses asks whether one has, and --anchor BEACON rules it out"
+        );
     }
 }
 

@@ -5,7 +5,7 @@ mod shown;
 use std::path::Path;
 
 use anyhow::{Context, anyhow};
-use quorate_console::bundle::{self, KeyArgs, verify_under, vouched};
+use quorate_console::bundle::{self, KeyArgs, Verdict, verify_under, vouched};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::trust::{Trust, unverified};
@@ -16,7 +16,7 @@ use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle};
 
 use self::shown::print;
-use super::losses::Asking;
+use super::losses::{Asking, remind};
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
 use crate::shown::ShownCertificate;
 
@@ -76,12 +76,11 @@ pub(crate) async fn fetch(
         let key = vouched(beacon, trust.genesis.as_deref(), &bundle).await?;
         bytes = ProofBundle { key, ..bundle }.to_bytes();
     }
-    let (verified, source) = match &trust.genesis {
+    let Verdict {
+        verified, source, ..
+    } = match &trust.genesis {
         Some(path) => verify_under(path, &bytes)?,
-        None => {
-            let trust = Trust::establish(trust.genesis.as_deref(), client).await?;
-            (trust.key.verify_bundle(&bytes), trust.source)
-        }
+        None => Verdict::under(Trust::establish(None, client).await?, &bytes),
     };
     let verified = verified.map_err(|error| unverified("proof", error))?;
     let found = verified.head().head().height;
@@ -128,20 +127,26 @@ async fn verify(
     let bundle = ProofBundle::from_file(&bytes)
         .map_err(|error| no_proof(file, &bytes, error))
         .or_fail(Kind::File)?;
-    let (verified, source) = bundle::verify(&bytes, &bundle, key)?;
+    let Verdict {
+        verified,
+        source,
+        has_beacon,
+    } = bundle::verify(&bytes, &bundle, key)?;
     let verified = verified
         .with_context(|| {
             let file = file.display();
             format!("{file} does not verify: it is forged or damaged, or of another chain")
         })
         .or_fail(Kind::Unverified)?;
-    let mut not_void = None;
+    let (head, genesis) = (verified.head().head(), key.genesis_file());
     if let Some(asking) = asking {
-        let (head, genesis) = (verified.head().head(), key.genesis_file());
         let asked = asking.ask(genesis.as_deref(), head.shard, (head.epoch, head.height));
-        not_void = Some(asked.await?);
+        let not_void = Some(asked.await?);
+        return print(file, bytes.len(), &verified, source, not_void, json);
     }
-    print(file, bytes.len(), &verified, source, not_void, json)
+    print(file, bytes.len(), &verified, source, None, json)?;
+    remind(head.shard, has_beacon);
+    Ok(())
 }
 
 /// Says what a file is instead of a proof.

@@ -43,6 +43,10 @@ pub(crate) async fn anchor_files(proof: &Path, beacon: &Committee, shard: &Commi
 
     let first = keep("first.json", &at_shard, &own, &["--height", "1"]);
     let of_beacon = keep("beacon.json", &at_beacon, &beacons, &[]);
+    // The beacon is never lost.
+    let verify = ["certificate", "verify", &of_beacon];
+    let (code, _, story) = run(&verify, &at_beacon, &beacons);
+    assert_eq!((code, &story[..]), (Some(0), ""));
     let mistaken = |command: &[&str], endpoint: &str, expected: i32, says: &str| {
         let (code, _, story) = run(command, endpoint, &beacons);
         assert_eq!(code, Some(expected), "{command:?}: {story}");

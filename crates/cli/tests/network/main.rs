@@ -19,6 +19,7 @@ mod ethereum;
 mod feeder;
 mod fork;
 mod handover;
+mod invented;
 mod kill;
 mod layout;
 mod liar;

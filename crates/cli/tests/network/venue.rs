@@ -7,6 +7,7 @@ use std::process::{Child, Stdio};
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, quorate, telling};
+use crate::invented::certificates;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the_price_and_one_of_its_own()
@@ -25,6 +26,8 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     let more = ["--json", "--data-dir", net.to_str().unwrap()];
     let devnet = telling(&[&devnet[..], &more].concat(), "for other terminals");
     let mut market = Committee::at(net.join("shard-1"));
+    // As if the first committee had got much further than anybody has heard.
+    let [unheard] = certificates(&market.path(""), &market.public(0), [1 << 40]).await;
     let explorer = Explorer::start(&market);
     assert!(explorer.network().contains(r#""pin":{"chain""#));
     let output = devnet.wait_with_output().unwrap();
@@ -43,7 +46,7 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     assert!(log.contains("the market was lost"), "{log}");
     market.run(0);
     market.reach(&[0], 1).await;
-    what_is_void_is_told_apart(&market);
+    what_is_void_is_told_apart(&market, &unheard);
     // The committee has another key by now.
     assert!(explorer.network().contains(r#""pin":{"network""#));
 }
@@ -83,7 +86,7 @@ impl Drop for Explorer {
     }
 }
 
-fn what_is_void_is_told_apart(market: &Committee) {
+fn what_is_void_is_told_apart(market: &Committee, unheard: &str) {
     let path = |name: &str| market.path(name).display().to_string();
     let (endpoint, void, kept) = (market.public(0), path("void.proof"), path("kept.json"));
     let run = |arguments: &[&str], genesis: &str, code: i32| {
@@ -99,10 +102,15 @@ fn what_is_void_is_told_apart(market: &Committee) {
         assert_eq!(output.status.code(), Some(code), "{arguments:?}: {error}");
         (output.stdout, error)
     };
-    run(&["proof", "verify", &void], "genesis.json", 0);
-    for genesis in ["genesis.json", "../beacon/genesis.json"] {
-        let (_, error) = run(&["proof", "verify", &void, "--losses"], genesis, 23);
-        assert!(error.contains("is void"), "{error}");
+    for (kind, file, genesis) in [
+        ("proof", &void[..], "genesis.json"),
+        ("proof", &void, "../beacon/genesis.json"),
+        ("certificate", unheard, "genesis.json"),
+    ] {
+        let (_, note) = run(&[kind, "verify", file], genesis, 0);
+        assert!(note.contains("--losses asks"), "{kind}: {note}");
+        let (_, error) = run(&[kind, "verify", file, "--losses"], genesis, 23);
+        assert!(error.contains("is void"), "{kind}: {error}");
     }
     // What is void is so whatever the beacon anchors, which is away.
     let beacon = Committee::at(market.path("../beacon")).public(0);
@@ -110,11 +118,12 @@ fn what_is_void_is_told_apart(market: &Committee) {
     run(&anchor, "genesis.json", 23);
     let (certificate, _) = run(&["certificate", "show"], "genesis.json", 0);
     std::fs::write(&kept, certificate).unwrap();
-    let (shown, _) = run(
+    let (shown, note) = run(
         &["certificate", "verify", &kept, "--losses"],
         "genesis.json",
         0,
     );
+    assert_eq!(note, "");
     let shown: Value = serde_json::from_slice(&shown).unwrap();
     assert!(
         shown["not_void"]["height"].as_u64() >= shown["height"].as_u64(),

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Context, anyhow};
-use quorate_console::bundle::{verify_under, vouched};
+use quorate_console::bundle::{Verdict, verify_under, vouched};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
 use quorate_console::trust::unverified;
@@ -60,7 +60,9 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
         (None, None) => supply.key,
     };
     let supply = supply.to_bytes();
-    let (verified, source) = verify_under(&args.genesis, &supply)?;
+    let Verdict {
+        verified, source, ..
+    } = verify_under(&args.genesis, &supply)?;
     let verified = verified.map_err(|error| unverified("supply", error))?;
 
     let started = Instant::now();

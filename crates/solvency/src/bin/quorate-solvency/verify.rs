@@ -33,7 +33,9 @@ pub(crate) fn run(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure>
     let supply = ProofBundle::from_file(&found.supply)
         .with_context(no_file)
         .or_fail(Kind::File)?;
-    let (verified, source) = bundle::verify(&found.supply, &supply, key)?;
+    let bundle::Verdict {
+        verified, source, ..
+    } = bundle::verify(&found.supply, &supply, key)?;
     let verified = verified
         .with_context(|| {
             let file = file.display();
