@@ -21,6 +21,9 @@ use super::time::time_of;
 const WAIT: Duration = Duration::from_secs(30);
 /// How soon it is shown a newer certificate then.
 const AGAIN: Duration = Duration::from_secs(1);
+/// Why it rejects one.
+const REFUSED: &str = "the beacon takes no certificate of this validator. That is behind, or its committee is handing over, or its \
+                       shard stands still";
 
 /// Whom to ask about a file.
 pub(super) struct Asking<'a> {
@@ -153,24 +156,19 @@ async fn until_taken<T>(
             taken => return taken,
         };
         let reason = match failure.kind() {
-            Kind::Rejected => Some(
-                "the beacon takes no certificate of this validator. That is behind, or its committee is handing over, or its shard \
-                 stands still",
-            ),
-            Kind::InDoubt => Some("the beacon does not answer in time"),
-            // A full pool, or a validator that starts its next term.
-            Kind::Endpoint => None,
+            Kind::Rejected => REFUSED.to_owned(),
+            Kind::InDoubt => "the beacon does not answer in time".to_owned(),
+            // The pool of a beacon that stands still, or a validator that starts its next term.
+            Kind::Endpoint => failure.to_string(),
             _ => return Err(failure),
         };
         if Instant::now() >= end {
-            return Err(reason.map_or(failure, |reason| {
-                let error =
-                    anyhow!("not void so far, and not known to be anchored: {reason}. Ask again");
-                Failure::new(Kind::Incomplete, error)
-            }));
+            let error = anyhow!("not void so far, and not known to be anchored: {reason}");
+            let advice =
+                "Ask again: nothing is anchored while the shard or the beacon stands still.";
+            return Err(Failure::new(Kind::Incomplete, error).advise(advice.to_owned()));
         }
         if !is_told {
-            let reason = reason.map_or_else(|| failure.to_string(), str::to_owned);
             tell!(
                 "not anchored yet, trying for {} s: {reason}",
                 WAIT.as_secs()
@@ -228,8 +226,9 @@ mod tests {
         };
         let passing = [Kind::Rejected, Kind::InDoubt, Kind::Endpoint];
         assert_eq!(after(&passing).await, Ok(()));
-        assert_eq!(after(&[Kind::Endpoint; 100]).await, Err(Kind::Endpoint));
-        assert_eq!(after(&[Kind::Rejected; 100]).await, Err(Kind::Incomplete));
+        for kind in passing {
+            assert_eq!(after(&[kind; 100]).await, Err(Kind::Incomplete));
+        }
         // The shard is lost meanwhile, or somebody lies.
         for kind in [Kind::Void, Kind::Unverified] {
             assert_eq!(after(&[Kind::Rejected, kind]).await, Err(kind));

@@ -367,7 +367,7 @@ async fn watch(
             && let Some(beacon) = committees.last()
         {
             beacon.halt()?;
-            progress[0].keep("the beacon is held still from here on, or it would draw committees again and again");
+            progress[0].keep("the beacon is held still from here on, or it would draw committees again and again; it anchors nothing either");
         }
         second.tick().await;
         committees
