@@ -139,7 +139,8 @@ fn can_be_lost(shard: ShardId, has_beacon: bool) -> bool {
 pub(super) fn remind(shard: ShardId, has_beacon: bool) {
     if can_be_lost(shard, has_beacon) {
         tell!(
-            "note: a loss of shard {shard} can make this void. --losses asks whether one has, and --anchor BEACON rules it out"
+            "note: a loss of shard {shard} can make this void. --losses asks whether one has, and --anchor BEACON rules it out; both \
+             take that shard's --endpoint, and --genesis in place of a key"
         );
     }
 }
