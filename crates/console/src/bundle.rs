@@ -85,6 +85,14 @@ pub fn verify(bytes: &[u8], bundle: &ProofBundle, args: &KeyArgs) -> Result<Verd
     match (args.chain, &args.beacon_key, &args.group_key, genesis) {
         (Some(chain), Some(key), _, _) => {
             let beacon = TrustedBeacon::new(chain, key).or_fail(Kind::Usage)?;
+            if matches!(bundle.key, KeySource::Pinned { .. }) {
+                let error = anyhow!(
+                    "the file starts from its committee's key, and is not verified: give --genesis FILE, or --group-key KEY with the chain's id as --chain"
+                );
+                let advice =
+                    "A shard's file starts from the beacon's key if it is made with --beacon URL.";
+                return Err(Failure::new(Kind::Unverified, error).advise(advice.to_owned()));
+            }
             Ok(given(beacon.verify_bundle(bytes)))
         }
         (Some(chain), None, Some(key), _) => {

@@ -94,7 +94,9 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
     let verify = ["proof", "verify", &files[1]];
     run(&[&verify[..], &chain, &["--group-key", key]].concat());
     let beacon = [&verify[..], &chain, &["--beacon-key", key]].concat();
-    assert_eq!(code(&beacon), Some(5));
+    let mistaken = finished(&beacon);
+    assert_eq!(mistaken.status.code(), Some(5));
+    assert!(String::from_utf8_lossy(&mistaken.stderr).contains("--group-key KEY"));
     assert_eq!(code(&verify), Some(2));
 
     // A file that was touched, and one that is something else.
