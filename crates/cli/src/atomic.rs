@@ -141,7 +141,8 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
             "it can never commit, as shard {shard} proves: nothing is handed in, and no fee is due"
         );
         let advice = "To try again, mend the cause (docs/atomic.md lists them), give the file another `nonce`, and have everybody sign that.";
-        return Err(Failure::new(Kind::Rejected, error).advise(advice.to_owned()));
+        let failure = Failure::new(Kind::Rejected, error).advise(advice.to_owned());
+        return Err(failure.with_fact("never_commits", true.into()));
     }
     let had_committed = outcome == Some(Outcome::Commit);
     let order = Order::Atomic {

@@ -77,7 +77,9 @@ async fn a_hold_ends_with_a_cancel() {
 
     let height = one.committee.highest(&ALL).await;
     one.committee.reach(&ALL, height).await;
-    answers("submit", &one, &swapped, &two, (10, "can never commit"));
+    let shown = answers("submit", &one, &swapped, &two, (10, "can never commit"));
+    let shown: serde_json::Value = serde_json::from_slice(&shown).unwrap();
+    assert_eq!(shown["error"]["never_commits"], true);
     assert_eq!(one.shown()["free"][0]["atoms"], left, "no fee");
 }
 
