@@ -107,10 +107,11 @@ impl Committee {
         let newest = async |client: Client| client.certificate(None).await.map(drop);
         match self.wait_for_answer(0, Instant::now() + most, newest).await {
             Err(failure) if failure.kind() == Kind::Endpoint => {
-                let (name, seconds) = (&self.members[0].name, most.as_secs());
-                let log = last_lines(&self.logs[0]);
+                let (seconds, log) = (most.as_secs(), &self.logs[0]);
                 let error = anyhow!(
-                    "{name} has shown no certificate in {seconds} s: is this machine too busy? --keep leaves all logs; its own ends with:\n{log}"
+                    "no certificate in {seconds} s: is this machine too busy? --keep leaves all logs\nlast asked: {failure}\n{} ends with:\n{}",
+                    log.display(),
+                    last_lines(log)
                 );
                 Err(Failure::new(Kind::NothingCommitted, error))
             }

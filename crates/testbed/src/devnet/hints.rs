@@ -11,7 +11,7 @@ use crate::watch::telling;
 
 /// A lane that no load uses.
 const FREE_LANE: u16 = 99;
-/// How long a first certificate may take, for each validator on this machine, and at most.
+/// How long a chain's first certificate may take, for each validator on this machine, and at most.
 const SECONDS_EACH: usize = 20;
 const SECONDS_MAX: usize = 600;
 
