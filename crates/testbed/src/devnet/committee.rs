@@ -15,7 +15,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
-use super::hints::{self, LANES, certificate, exports, payment};
+use super::hints::{self, LANES, commands};
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::accounts::require_executed;
@@ -72,12 +72,7 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     };
     let mut committee = Committee::start(&network).await?;
     hints::until_they_work(std::slice::from_mut(&mut committee)).await?;
-    tell!(
-        "for other terminals:\n  {}\n  {}\n  {}\n{LANES}",
-        exports(&network),
-        payment(&network),
-        certificate(&network)
-    );
+    tell!("for other terminals:\n{}\n{LANES}", commands(&network));
     let ran = attend(&args, &network, &mut committee, turns).await;
     committee.stop().await;
     let (tally, seconds, checked) = ran?;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use quorate_console::failure::Failure;
 use quorate_console::shell::quoted;
+use quorate_types::Execution;
 
 use crate::layout::Network;
 use crate::process::Committee;
@@ -29,8 +30,18 @@ pub(super) async fn until_they_work(committees: &mut [Committee]) -> Result<(), 
     Ok(())
 }
 
+/// What can be tried on a chain, each on an indented line.
+pub(super) fn commands(network: &Network) -> String {
+    let mut lines = vec![exports(network)];
+    if network.genesis.execution == Execution::Ledger {
+        lines.push(payment(network));
+    }
+    lines.push(certificate(network));
+    format!("  {}", lines.join("\n  "))
+}
+
 /// Has commands talk to a chain: to its first validator, which a devnet neither replaces nor loses.
-pub(super) fn exports(network: &Network) -> String {
+fn exports(network: &Network) -> String {
     format!(
         "export QUORATE_ENDPOINT={} QUORATE_GENESIS={}",
         quoted(network.validators[0].public_url()),
@@ -39,7 +50,7 @@ pub(super) fn exports(network: &Network) -> String {
 }
 
 /// Pays from the first funded account of a chain of payments to the second.
-pub(super) fn payment(network: &Network) -> String {
+fn payment(network: &Network) -> String {
     format!(
         "quorate tx transfer --from-key {} --passphrase-file {} --lane {FREE_LANE} --to {} --amount 1000",
         quoted(network.directory.join("accounts/0.json")),
@@ -49,7 +60,7 @@ pub(super) fn payment(network: &Network) -> String {
 }
 
 /// Fetches the newest certificate, and checks it again without a network.
-pub(super) fn certificate(network: &Network) -> String {
+fn certificate(network: &Network) -> String {
     let file = network.directory.join("certificate.json");
     let file = quoted(file);
     format!("quorate certificate show --json > {file} && quorate certificate verify {file}")

@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use super::args::DevnetArgs;
 use super::chain::Chain;
 use super::directory::Directory;
-use super::hints::{self, certificate, exports};
+use super::hints::{self, commands};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::{Compared, compare};
 use crate::interrupt::listen_for_ctrl_c;
@@ -80,11 +80,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
     tell!("{}", key.text());
     let mut committee = Committee::start(&network).await?;
     hints::until_they_work(std::slice::from_mut(&mut committee)).await?;
-    tell!(
-        "for other terminals:\n  {}\n  {}",
-        exports(&network),
-        certificate(&network)
-    );
+    tell!("for other terminals:\n{}", commands(&network));
     let ran = Box::pin(attend(args, &network, &mut committee, cast)).await;
     committee.stop().await;
     let ran = ran?;

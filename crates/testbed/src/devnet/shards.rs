@@ -20,13 +20,13 @@ use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_crypto::IdentitySecret;
 use quorate_load::{Load, Tally};
 use quorate_node::random;
-use quorate_types::{Epoch, Execution, ShardId};
+use quorate_types::{Epoch, ShardId};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
 use super::epochs::{Epochs, SETTLED, are_settled};
-use super::hints::{self, LANES, certificate, exports, payment};
+use super::hints::{self, LANES, commands};
 use super::loss::Loss;
 use super::market::visits::Visits;
 use super::swaps::Swaps;
@@ -98,14 +98,10 @@ pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
     hints::until_they_work(&mut committees).await?;
     for network in network.all() {
         tell!(
-            "for other terminals, {}:\n  {}",
+            "for other terminals, {}:\n{}",
             whose(network),
-            exports(network)
+            commands(network)
         );
-        if network.genesis.execution == Execution::Ledger {
-            tell!("  {}", payment(network));
-        }
-        tell!("  {}", certificate(network));
     }
     tell!("{LANES}");
     let attended = attend(&args, network, &shards, &mut committees, turns);

@@ -29,7 +29,7 @@ use tokio::time::{Instant, interval};
 use super::args::DevnetArgs;
 use super::chain::Chain;
 use super::directory::Directory;
-use super::hints::{self, certificate, exports};
+use super::hints::{self, commands};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check::compare;
 use crate::interrupt::listen_for_ctrl_c;
@@ -84,11 +84,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
         .transpose()?;
     let mut committee = Committee::start(&network).await?;
     hints::until_they_work(std::slice::from_mut(&mut committee)).await?;
-    tell!(
-        "for other terminals:\n  {}\n  {}",
-        exports(&network),
-        certificate(&network)
-    );
+    tell!("for other terminals:\n{}", commands(&network));
     let attended = attend(&network, &mut committee, outage.as_mut(), exchange, seconds);
     let attended = Box::pin(attended).await;
     committee.stop().await;
