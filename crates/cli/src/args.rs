@@ -30,7 +30,9 @@ use std::path::PathBuf;
 use clap::builder::Resettable;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
+use quorate_console::client::ENDPOINT;
 use quorate_console::client::listener;
+use quorate_console::losses::LossArgs;
 use quorate_testbed::bench::BenchArgs;
 use quorate_testbed::devnet::DevnetArgs;
 use quorate_testbed::settle::SettleCommand;
@@ -129,7 +131,7 @@ pub(crate) struct Cli {
         global = true,
         value_name = "URL",
         env = "QUORATE_ENDPOINT",
-        default_value = "http://127.0.0.1:7100"
+        default_value = ENDPOINT
     )]
     pub(crate) endpoint: String,
     /// Certificates that `https://` listeners must prove themselves with, in PEM; without it, the system's authorities.
@@ -341,12 +343,8 @@ pub(crate) enum CertificateCommand {
         /// The genesis file whose group key is trusted. Either this or --group-key is needed.
         #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
         genesis: Option<PathBuf>,
-        /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far: then the exit code is 23. Needs a genesis file.
-        #[arg(long, conflicts_with = "group_key")]
-        losses: bool,
-        /// Like --losses, and have the beacon's validator at this address anchor it: then no later loss can make it void.
-        #[arg(long, value_name = "URL", conflicts_with = "group_key")]
-        anchor: Option<String>,
+        #[command(flatten)]
+        losses: LossArgs,
     },
     /// Shows the beacon at --endpoint two certificates of a shard that exclude each other, which stops that shard for good.
     Report {

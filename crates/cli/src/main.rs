@@ -82,7 +82,12 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Shard(ShardCommand::Status(args)) => commands::shard::run(args, json).await,
         Command::Validator(command) => commands::validator::run(command, &endpoint, json).await,
         Command::Audit(args) => commands::audit::run(args, json).await,
-        Command::Solvency { args } => Err(commands::solvency::run(&args, cli.ca.as_deref(), json)),
+        Command::Solvency { args } => Err(commands::solvency::run(
+            &args,
+            &endpoint,
+            cli.ca.as_deref(),
+            json,
+        )),
         Command::Committee(command) => commands::committee::run(command, json),
         Command::Margin(command) => margin::run(command, &endpoint, json).await,
         Command::Settle(command) => settle::run(command, json),

@@ -9,7 +9,7 @@ use quorate_light::{TrustedBeacon, VerifiedRecord};
 use quorate_rpc::beacon::v1::{BeaconShard, GetBeaconRequest, GetBeaconResponse};
 use quorate_types::{
     BeaconCertificate, Certificate, Encode, Epoch, Height, Network, Outcome, RejectCode, ShardId,
-    ThresholdKey, TransactionId,
+    TransactionId,
 };
 
 use crate::client::{Client, DEADLINE, within};
@@ -30,8 +30,11 @@ pub struct BeaconState {
 impl BeaconState {
     /// Asks a validator of the beacon's chain. `network` is what any genesis of the network has.
     pub async fn ask(client: &Client, network: &Network) -> Result<Self, Failure> {
-        let key = group_key(network)?;
-        let key = TrustedBeacon::new(network.id(), &key).or_fail(Kind::File)?;
+        Self::ask_under(client, &key_of(network)?).await
+    }
+
+    /// The same for whoever holds the beacon's key alone.
+    pub async fn ask_under(client: &Client, key: &TrustedBeacon) -> Result<Self, Failure> {
         let request = within(GetBeaconRequest {}, DEADLINE);
         let answer = client.beacon().get_beacon(request).await;
         let told = answer
@@ -68,10 +71,10 @@ pub fn read_network(genesis: &Path) -> Result<Network, Failure> {
         .or_fail(Kind::File)
 }
 
-fn group_key(network: &Network) -> Result<ThresholdKey, Failure> {
+fn key_of(network: &Network) -> Result<TrustedBeacon, Failure> {
     let beacon = network.beacon.as_ref();
     let beacon = beacon.ok_or_else(|| anyhow!("the network has no beacon"));
-    Ok(beacon.or_fail(Kind::File)?.group_key)
+    TrustedBeacon::new(network.id(), &beacon.or_fail(Kind::File)?.group_key).or_fail(Kind::File)
 }
 
 /// Submits an operation to the beacon and waits until it is certified, which is verified. Gives the height.
@@ -80,9 +83,17 @@ pub async fn submit(
     network: &Network,
     operation: &Operation,
 ) -> Result<Height, Failure> {
-    let key = group_key(network)?;
-    let chain = network.chain_of(ShardId::BEACON);
-    let source = "the network's genesis".to_owned();
+    submit_under(client, &key_of(network)?, operation).await
+}
+
+/// The same for whoever holds the beacon's key alone.
+pub async fn submit_under(
+    client: &Client,
+    key: &TrustedBeacon,
+    operation: &Operation,
+) -> Result<Height, Failure> {
+    let chain = key.network().of_shard(ShardId::BEACON);
+    let (key, source) = (*key.group_key().encoded(), "the beacon's key".to_owned());
     let trust = Trust::new(chain, ShardId::BEACON, Epoch(0), key, source)?;
     let bytes = operation.to_bytes();
     let id = TransactionId::of_bytes(&bytes);

@@ -21,6 +21,9 @@ use crate::trust::Trust;
 /// Variable that names the genesis file, unless a key is given otherwise.
 const GENESIS: &str = "QUORATE_GENESIS";
 
+/// Whose word a key is that stands in no file.
+const GIVEN: &str = "the command line";
+
 /// The key to verify with.
 #[derive(Debug, Args)]
 pub struct KeyArgs {
@@ -39,9 +42,28 @@ pub struct KeyArgs {
 }
 
 impl KeyArgs {
+    /// What verifies later certificates of the shard of a bundle that verifies.
+    ///
+    /// # Errors
+    /// [`Failure`].
+    pub fn trust(&self, bundle: &ProofBundle) -> Result<Trust, Failure> {
+        let (shard, _) = bundle.key.place();
+        let genesis = self.genesis_file();
+        match (self.chain, &self.beacon_key, &bundle.key, genesis) {
+            (Some(network), Some(key), KeySource::Beacon(word), _) => {
+                let beacon = TrustedBeacon::new(network, key).or_fail(Kind::Usage)?;
+                Trust::of_word(beacon, word, GIVEN.into())
+            }
+            (None, _, _, Some(path)) => Trust::of_shard(&path, shard),
+            _ => {
+                let error = anyhow!("later certificates need --genesis FILE or --beacon-key KEY");
+                Err(Failure::new(Kind::Usage, error))
+            }
+        }
+    }
+
     /// The genesis file that is given, or that the environment names.
-    #[must_use]
-    pub fn genesis_file(&self) -> Option<PathBuf> {
+    fn genesis_file(&self) -> Option<PathBuf> {
         let variable = || std::env::var_os(GENESIS).filter(|value| !value.is_empty());
         let given = self.genesis.clone();
         given.or_else(|| variable().map(PathBuf::from))
@@ -64,7 +86,7 @@ impl Verdict {
     pub fn under(trust: Trust, bytes: &[u8]) -> Self {
         Self {
             verified: trust.key.verify_bundle(bytes),
-            has_beacon: trust.key.has_beacon(),
+            has_beacon: trust.key.beacon().is_some(),
             source: trust.source,
         }
     }
@@ -79,7 +101,7 @@ pub fn verify(bytes: &[u8], bundle: &ProofBundle, args: &KeyArgs) -> Result<Verd
     let genesis = args.genesis_file();
     let given = |verified| Verdict {
         verified,
-        source: "the command line".into(),
+        source: GIVEN.into(),
         has_beacon: args.beacon_key.is_some(),
     };
     match (args.chain, &args.beacon_key, &args.group_key, genesis) {

@@ -57,10 +57,16 @@ impl ChainKey {
             return Ok(self);
         };
         let beacon = TrustedBeacon::new(network.id(), &beacon.group_key)?;
-        Ok(Self {
+        Ok(self.vouched_by(beacon))
+    }
+
+    /// The same, and any that a beacon vouches for.
+    #[must_use]
+    pub fn vouched_by(self, beacon: TrustedBeacon) -> Self {
+        Self {
             later: Later::Beacon(beacon),
             ..self
-        })
+        }
     }
 
     /// The chain.
@@ -75,10 +81,13 @@ impl ChainKey {
         self.first.shard()
     }
 
-    /// Whether later keys count by the word of a beacon.
+    /// The beacon by whose word later keys count.
     #[must_use]
-    pub const fn has_beacon(&self) -> bool {
-        matches!(self.later, Later::Beacon(_))
+    pub const fn beacon(&self) -> Option<&TrustedBeacon> {
+        match &self.later {
+            Later::Beacon(beacon) => Some(beacon),
+            Later::Nobody | Later::Anybody => None,
+        }
     }
 
     /// Verifies a certificate as a validator hands it out.

@@ -29,6 +29,8 @@ use tonic::{Code, Request, Status};
 use crate::failure::{Failure, Kind, OrFail};
 use crate::tls;
 
+/// The validator that commands ask unless they are given another.
+pub const ENDPOINT: &str = "http://127.0.0.1:7100";
 /// How long a call may take.
 pub const DEADLINE: Duration = Duration::from_secs(10);
 /// What the transport says here when nothing has come in time.

@@ -1,9 +1,9 @@
 //! What commands are made of.
 //!
 //! * Calls to validators, and proofs of what they answer: [`client`], [`tls`], [`trust`], [`chain_key`], [`pin`], [`bundle`], [`transaction`], and for whole networks [`atomic`], [`beacon`],
-//!   [`shards`], [`supply`], [`audit`].
+//!   [`losses`], [`shards`], [`supply`], [`audit`].
 //! * What operators do with their keys: [`keys`], [`ceremony`], [`register`], [`epoch`], [`change`], [`convicted`], [`genesis`].
-//! * What people and programs get to see: [`output`], [`notes`], [`failure`] with its exit codes, [`shell`], [`svg`], [`decimal`]; and what they say: [`parse`].
+//! * What people and programs get to see: [`output`], [`notes`], [`failure`] with its exit codes, [`shell`], [`svg`], [`decimal`], [`time`]; and what they say: [`parse`].
 //!
 //! Everything that a validator says is verified by `quorate-light` before it counts as true.
 #![forbid(unsafe_code)]
@@ -24,6 +24,7 @@ pub mod epoch;
 pub mod failure;
 pub mod genesis;
 pub mod keys;
+pub mod losses;
 pub mod notes;
 pub mod output;
 pub mod parse;
@@ -33,6 +34,7 @@ pub mod shards;
 pub mod shell;
 pub mod supply;
 pub mod svg;
+pub mod time;
 pub mod tls;
 pub mod transaction;
 pub mod trust;

@@ -42,7 +42,8 @@ pub fn write(path: &Path, content: &[u8]) -> Result<(), Failure> {
 }
 
 /// Lines of `name  value`, the values aligned.
-pub fn list<const N: usize>(lines: [(&str, String); N]) -> String {
+pub fn list<'a>(lines: impl AsRef<[(&'a str, String)]>) -> String {
+    let lines = lines.as_ref();
     let width = lines.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
     lines
         .iter()

@@ -4,11 +4,11 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use quorate_files::genesis_file;
-use quorate_light::{LightError, TrustedKey, VerifiedHeader};
+use quorate_light::{LightError, TrustedBeacon, TrustedKey, VerifiedHeader};
 use quorate_rpc::common::v1::ServiceInfo;
 use quorate_rpc::types::v1::Certificate;
 use quorate_sync::Root;
-use quorate_types::{ChainId, Epoch, Genesis, ShardId, ThresholdKey};
+use quorate_types::{ChainId, Encode, Epoch, EpochProof, Genesis, ShardId, ThresholdKey};
 
 use crate::chain_key::ChainKey;
 use crate::client::{Client, array};
@@ -64,6 +64,23 @@ impl Trust {
             .ok_or_else(|| anyhow!("{} names no shard {shard}", path.display()))
             .or_fail(Kind::File)?;
         Self::new(chain, shard, facts.epoch, facts.group_key, source)?.vouched_in(&genesis)
+    }
+
+    /// The key of the shard that a beacon's word is for, and those that the beacon gives it later.
+    pub fn of_word(
+        beacon: TrustedBeacon,
+        word: &EpochProof,
+        source: String,
+    ) -> Result<Self, Failure> {
+        let key = beacon.verify_key(&word.to_bytes());
+        let key = key.or_fail(Kind::Unverified)?;
+        // Like a genesis' key it may be handed on, and later certificates then come with no word.
+        let group_key = *key.group_key().encoded();
+        let trust = Self::new(key.chain(), key.shard(), key.epoch(), group_key, source)?;
+        Ok(Self {
+            key: trust.key.vouched_by(beacon),
+            ..trust
+        })
     }
 
     /// The same, with the beacon of a genesis' network to vouch for fresh keys.
@@ -156,7 +173,7 @@ impl Trust {
     /// For people: why the key of a certificate is believed, which came with a beacon's word for it or without.
     pub fn whose_key(&self, is_vouched: bool) -> String {
         let source = &self.source;
-        if is_vouched && self.key.has_beacon() {
+        if is_vouched && self.key.beacon().is_some() {
             format!(
                 "the beacon vouches for the group key, and the beacon's key is that of {source}"
             )

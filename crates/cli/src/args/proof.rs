@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use quorate_console::bundle::KeyArgs;
+use quorate_console::losses::LossArgs;
 use quorate_types::{AccountId, Height, TransactionId};
 
 use super::parse::{account_id, height, transaction_id};
@@ -20,12 +21,8 @@ pub(crate) enum ProofCommand {
         file: PathBuf,
         #[command(flatten)]
         key: KeyArgs,
-        /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far: then the exit code is 23. Needs a genesis file.
-        #[arg(long, conflicts_with_all = ["chain", "group_key", "beacon_key"])]
-        losses: bool,
-        /// Like --losses, and have the beacon's validator at this address anchor it: then no later loss can make it void.
-        #[arg(long, value_name = "URL", conflicts_with_all = ["chain", "group_key", "beacon_key"])]
-        anchor: Option<String>,
+        #[command(flatten)]
+        losses: LossArgs,
     },
 }
 

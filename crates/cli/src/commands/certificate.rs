@@ -7,13 +7,13 @@ use std::path::Path;
 use anyhow::{Context, anyhow, bail};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::losses::{Asking, NotVoid, remind};
 use quorate_console::output;
 use quorate_console::trust::Trust;
 use quorate_files::{genesis_file, text};
 use quorate_types::{Certificate, Decode, Encode, EpochProof, Height, ProofBundle, ThresholdKey};
 use serde::Serialize;
 
-use super::losses::{Asking, NotVoid, remind};
 use crate::args::{CertificateCommand, TrustArgs};
 use crate::shown::ShownCertificate;
 
@@ -41,9 +41,8 @@ pub(crate) async fn run(
             group_key,
             genesis,
             losses,
-            anchor,
         } => {
-            let asking = Asking::of(endpoint, losses, anchor.as_deref());
+            let asking = losses.asking(endpoint);
             verify(&file, group_key, genesis.as_deref(), asking, json).await
         }
         CertificateCommand::Report {
@@ -191,8 +190,9 @@ async fn verify(
     let whose = trust.whose_key(!vouched.is_empty());
     let mut not_void = None;
     if let Some(asking) = asking {
-        let asked = asking.ask(genesis, header.shard, (header.epoch, header.height));
-        not_void = Some(asked.await?);
+        let genesis = genesis.context("--losses and --anchor need --genesis FILE");
+        let trust = Trust::of_shard(genesis.or_fail(Kind::Usage)?, header.shard)?;
+        not_void = Some(asking.ask(&trust, (header.epoch, header.height)).await?);
     }
     let verdict = Verified {
         verified: true,
@@ -211,7 +211,7 @@ async fn verify(
         )
     })?;
     if verdict.not_void.is_none() {
-        let has_beacon = trust.key.has_beacon() || shown.vouched.is_some();
+        let has_beacon = trust.key.beacon().is_some() || shown.vouched.is_some();
         remind(header.shard, has_beacon);
     }
     Ok(())

@@ -8,6 +8,7 @@ use anyhow::{Context, anyhow};
 use quorate_console::bundle::{self, KeyArgs, Verdict, verify_under, vouched};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::losses::{Asking, remind};
 use quorate_console::trust::{Trust, unverified};
 use quorate_files::{Audience, Existing, text, write_file};
 use quorate_light::VerifiedBundle;
@@ -16,21 +17,14 @@ use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle};
 
 use self::shown::print;
-use super::losses::{Asking, remind};
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
 use crate::shown::ShownCertificate;
 
 pub(crate) async fn run(command: ProofCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
     match command {
         ProofCommand::Get(subject) => get(subject, endpoint, json).await,
-        ProofCommand::Verify {
-            file,
-            key,
-            losses,
-            anchor,
-        } => {
-            let asking = Asking::of(endpoint, losses, anchor.as_deref());
-            verify(&file, &key, asking, json).await
+        ProofCommand::Verify { file, key, losses } => {
+            verify(&file, &key, losses.asking(endpoint), json).await
         }
     }
 }
@@ -138,10 +132,10 @@ async fn verify(
             format!("{file} does not verify: it is forged or damaged, or of another chain")
         })
         .or_fail(Kind::Unverified)?;
-    let (head, genesis) = (verified.head().head(), key.genesis_file());
+    let head = verified.head().head();
     if let Some(asking) = asking {
-        let asked = asking.ask(genesis.as_deref(), head.shard, (head.epoch, head.height));
-        let not_void = Some(asked.await?);
+        let trust = key.trust(&bundle)?;
+        let not_void = Some(asking.ask(&trust, (head.epoch, head.height)).await?);
         return print(file, bytes.len(), &verified, source, not_void, json);
     }
     print(file, bytes.len(), &verified, source, None, json)?;

@@ -14,11 +14,13 @@ const MISSING: &str = "Packages and images of Quorate have it. From the sources,
   cargo install --locked --path crates/solvency";
 
 /// Becomes the program that lies beside this one, or is in `PATH`. Comes back only if there is none.
-pub(crate) fn run(args: &[OsString], ca: Option<&Path>, json: bool) -> Failure {
+pub(crate) fn run(args: &[OsString], endpoint: &str, ca: Option<&Path>, json: bool) -> Failure {
     let beside = std::env::current_exe().ok();
     let beside = beside.map(|program| program.with_file_name(PROGRAM));
     let beside = beside.filter(|program| program.exists());
     let mut command = Command::new(beside.unwrap_or_else(|| PROGRAM.into()));
+    // As a variable, which gives way to a flag among the arguments.
+    command.env("QUORATE_ENDPOINT", endpoint);
     if json {
         command.arg("--json");
     }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use quorate_console::beacon::read_network;
 use quorate_console::client::Client;
 use quorate_rpc::beacon::v1::GetBeaconRequest;
 use serde_json::Value;
@@ -40,6 +41,16 @@ pub(crate) async fn anchor_files(proof: &Path, beacon: &Committee, shard: &Commi
         let anchored = state.unwrap().get_ref().shards[0].anchored_height;
         assert!(anchored >= height, "{anchored:?}: {shown}");
     }
+
+    // The beacon's key is enough, though the committee that answers has another key than the file's.
+    let network = read_network(Path::new(&own)).unwrap();
+    let (id, key) = (network.id(), network.beacon.unwrap().group_key);
+    let pinned = ["--chain", &id.to_hex(), "--beacon-key", &key.to_hex()];
+    let anchor = ["proof", "verify", proof, "--anchor", &at_beacon];
+    let output = finished(&[&anchor[..], &pinned, &["--endpoint", &at_shard]].concat());
+    let story = String::from_utf8_lossy(&output.stderr);
+    let shown = String::from_utf8_lossy(&output.stdout);
+    assert!(shown.contains("never will be"), "{shown}{story}");
 
     let first = keep("first.json", &at_shard, &own, &["--height", "1"]);
     let of_beacon = keep("beacon.json", &at_beacon, &beacons, &[]);

@@ -199,6 +199,14 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let verified = pinned(&read["group_key"]);
     let verified: Value = serde_json::from_slice(&verified.stdout).unwrap();
     assert_eq!(verified["account"], account.as_str());
+    // Certificates of a first committee come with no word of the beacon: the file's own is for their key.
+    let (id, key) = (network.as_str().unwrap(), read["group_key"].as_str());
+    let losses = ["--losses", "--endpoint", &endpoint, "--chain", id];
+    let asked = finished(&[&verify[..], &losses, &["--beacon-key", key.unwrap()]].concat());
+    assert!(
+        String::from_utf8_lossy(&asked.stdout).contains("not_void"),
+        "{asked:?}"
+    );
     let of_shard = serde_json::to_value(one.genesis.group_key.to_hex()).unwrap();
     assert_eq!(pinned(&of_shard).status.code(), UNVERIFIED);
     let (chain, key) = (one.genesis.chain_id().to_hex(), of_shard.as_str().unwrap());

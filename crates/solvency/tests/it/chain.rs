@@ -1,4 +1,4 @@
-//! A chain whose committee signs whatever state it is given.
+//! A shard under a beacon, whose committee signs whatever state it is given.
 
 use std::path::Path;
 
@@ -9,9 +9,9 @@ use quorate_crypto::{IdentitySecret, ThresholdPublic};
 use quorate_files::genesis_file;
 use quorate_ledger::{Ledger, StateChunk, StateTree};
 use quorate_types::{
-    Account, Allocation, AssetId, AssetInfo, Blake3, Certificate, Decode, DomainTag, Encode, Epoch,
-    Execution, Genesis, GenesisAsset, Header, Height, Member, RuleParameters, RulesNumber, ShardId,
-    SparseLeaf, StateKey, ValidatorIndex,
+    Account, Allocation, AssetId, AssetInfo, Blake3, Certificate, ChainId, Decode, DomainTag,
+    Encode, Epoch, Execution, Genesis, GenesisAsset, Header, Height, Member, Network, NetworkShard,
+    RuleParameters, RulesNumber, ShardId, SparseLeaf, StateKey, ValidatorIndex,
 };
 
 pub(crate) const ASSET: AssetId = AssetId(1);
@@ -35,10 +35,10 @@ impl Chain {
             identity: owner(seed),
             share_key: *share_key,
         });
-        let genesis = Genesis {
+        let mut genesis = Genesis {
             rules: RulesNumber(2),
             name: "solvent".into(),
-            shard: ShardId(0),
+            shard: ShardId(1),
             epoch: Epoch(0),
             quorum: 3,
             group_key: dealt.group,
@@ -65,6 +65,22 @@ impl Chain {
             rounds: None,
             network: None,
         };
+        // The rest of its network, which nobody asks here.
+        let other = Genesis {
+            shard: ShardId(2),
+            ..genesis.clone()
+        };
+        let beacon = NetworkShard {
+            epoch: genesis.epoch,
+            group_key: genesis.group_key,
+            alone: ChainId([0; 32]),
+            supplies: vec![0],
+            is_market: false,
+        };
+        genesis.network = Some(Network {
+            beacon: Some(beacon),
+            ..Network::bind(&[genesis.clone(), other]).unwrap()
+        });
         Self { genesis, dealt }
     }
 

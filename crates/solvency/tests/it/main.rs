@@ -67,6 +67,13 @@ fn what_is_proved_is_compared_with_the_supply() {
     let verify = |file| ["verify", file, "--genesis", "genesis.json"];
     let told = ends(&verify("good.solvency"), dir, 0);
     assert!(told.contains("6,000 atoms"), "{told}");
+    assert!(told.contains("a loss of shard 1"), "{told}");
+    // Without an answer about losses there is no verdict.
+    let nobody = ["--losses", "--endpoint", "nowhere"];
+    let asking = |file| [&verify(file)[..], &nobody].concat();
+    let told = ends(&asking("good.solvency"), dir, 2);
+    assert!(told.contains("nowhere"), "{told}");
+    assert!(!told.contains("6,000 atoms"), "{told}");
 
     // A committee that certifies one atom too many.
     let made = |entries: &mut Entries| {
@@ -77,7 +84,7 @@ fn what_is_proved_is_compared_with_the_supply() {
     };
     let shown = prove(&chain, dir, "made", made);
     assert_eq!(shown["is_exact"], false);
-    let told = ends(&verify("made.solvency"), dir, 18);
+    let told = ends(&asking("made.solvency"), dir, 18);
     assert!(told.contains("1 atoms more"), "{told}");
 
     // What was made of other states, chains, or changed.

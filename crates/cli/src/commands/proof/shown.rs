@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use quorate_console::failure::Failure;
+use quorate_console::losses::NotVoid;
 use quorate_console::output;
+use quorate_console::time::time_of;
 use quorate_light::VerifiedBundle;
 use quorate_types::{Account, Claim, Encode, Outcome, Receipt};
 use serde::Serialize;
 
 use crate::commands::account::ShownBalance;
-use crate::commands::losses::NotVoid;
-use crate::commands::time::time_of;
 use crate::commands::transaction::{ShownDelta, ShownWithdrawal};
 
 /// What a file proves.

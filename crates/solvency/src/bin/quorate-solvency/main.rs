@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
+mod calls;
 mod faster;
 mod prove;
 mod shown;
@@ -15,7 +16,9 @@ use std::process::ExitCode;
 
 use clap::{Args, Parser, Subcommand};
 use quorate_console::bundle::KeyArgs;
+use quorate_console::client::ENDPOINT;
 use quorate_console::failure::Failure;
+use quorate_console::losses::LossArgs;
 use quorate_console::{tell, tls};
 use quorate_types::AssetId;
 
@@ -32,9 +35,11 @@ Exit codes:
   1  failed for a reason that stands in the message
   2  the command line is wrong
   3  a file (export, genesis, proof) is missing, malformed or refused
-  4  a beacon's validator cannot be reached or refused the call
+  4  a validator cannot be reached or refused the call
   5  not proved
- 18  proved, and not the supply: atoms were made or lost";
+ 11  too early: a state that cannot be proved yet; validators that cannot tell yet whether its height counts
+ 18  proved, and not the supply: atoms were made or lost
+ 23  proved, but a loss of the shard has made that height void";
 
 /// Proves that all accounts of a shard hold what its certified supply says, and checks such proofs.
 #[derive(Debug, Parser)]
@@ -55,13 +60,21 @@ enum Command {
     /// Proves a state that `quorate db export --state` wrote. Takes 2.5 GB of memory for 10,000 accounts and more, whose proofs come in
     /// parts.
     Prove(ProveArgs),
-    /// Checks a file of `prove`; needs no network and no account.
-    Verify {
-        /// The file.
-        file: PathBuf,
-        #[command(flatten)]
-        key: KeyArgs,
-    },
+    /// Checks a file of `prove`; needs no account, and no network without --losses and --anchor.
+    Verify(Box<VerifyArgs>),
+}
+
+#[derive(Debug, Args)]
+struct VerifyArgs {
+    /// The file.
+    file: PathBuf,
+    #[command(flatten)]
+    key: KeyArgs,
+    #[command(flatten)]
+    losses: LossArgs,
+    /// The public listener of a validator of the file's shard, for --losses and --anchor.
+    #[arg(long, value_name = "URL", env = "QUORATE_ENDPOINT", default_value = ENDPOINT)]
+    endpoint: String,
 }
 
 #[derive(Debug, Args)]
@@ -90,7 +103,7 @@ fn main() -> ExitCode {
     }
     let done = match cli.command {
         Command::Prove(args) => prove::run(&args, cli.json),
-        Command::Verify { file, key } => verify::run(&file, &key, cli.json),
+        Command::Verify(args) => verify::run(&args, cli.json),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

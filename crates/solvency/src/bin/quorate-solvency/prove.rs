@@ -1,6 +1,5 @@
 //! `quorate solvency prove`.
 
-use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Context, anyhow};
@@ -18,6 +17,7 @@ use quorate_types::{
 };
 
 use crate::ProveArgs;
+use crate::calls::block_on;
 use crate::faster;
 use crate::shown::{About, ShownHoldings};
 
@@ -56,7 +56,7 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
     let mut supply = ProofBundle::pinned(&certificate, claim);
     supply.key = match (exported.vouched, &args.beacon) {
         (Some(word), _) => KeySource::Beacon(Box::new(word)),
-        (None, Some(beacon)) => ask(beacon, &args.genesis, &supply)?,
+        (None, Some(beacon)) => block_on(vouched(beacon, Some(&args.genesis), &supply))?,
         (None, None) => supply.key,
     };
     let supply = supply.to_bytes();
@@ -100,6 +100,7 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
         head: verified.head(),
         state_root: state.root().to_hex(),
         key_source: source,
+        not_void: None,
     };
     let shown = ShownHoldings::new(about, &holdings);
     output::print(json, &shown, |shown| shown.text(&holdings))?;
@@ -145,16 +146,4 @@ fn asset_in(exported: &ExportedState, asset: AssetId) -> Result<AssetInfo, Failu
         anyhow!("there is no asset {asset} in this state, only {known:?}")
     };
     Err(Failure::new(Kind::Usage, error))
-}
-
-/// What starts from the beacon's key, fetched from one of its validators.
-fn ask(beacon: &str, genesis: &Path, supply: &ProofBundle) -> Result<KeySource, Failure> {
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(1)
-        .enable_all()
-        .build();
-    let runtime = runtime
-        .context("no thread for the call")
-        .or_fail(Kind::Other)?;
-    runtime.block_on(vouched(beacon, Some(genesis), supply))
 }

@@ -1,5 +1,6 @@
 //! What is proved, for people and programs.
 
+use quorate_console::losses::NotVoid;
 use quorate_console::output;
 use quorate_light::VerifiedHead;
 use quorate_solvency::Holdings;
@@ -24,6 +25,8 @@ pub(crate) struct ShownHoldings {
     is_exact: bool,
     /// Whose word the key is.
     key_source: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    not_void: Option<NotVoid>,
 }
 
 /// Where a proof stands, and what it is about.
@@ -34,6 +37,7 @@ pub(crate) struct About<'a> {
     pub(crate) head: &'a VerifiedHead,
     pub(crate) state_root: String,
     pub(crate) key_source: String,
+    pub(crate) not_void: Option<NotVoid>,
 }
 
 impl ShownHoldings {
@@ -55,12 +59,13 @@ impl ShownHoldings {
             supply: holdings.supply.to_string(),
             is_exact: holdings.is_exact(),
             key_source: about.key_source,
+            not_void: about.not_void,
         }
     }
 
     pub(crate) fn text(&self, holdings: &Holdings) -> String {
         let atoms = |amount: u128| format!("{} atoms", output::grouped(amount));
-        output::list([
+        let mut lines = vec![
             ("proved", self.file.clone()),
             ("bytes", output::grouped(self.bytes as u64)),
             ("parts", self.parts.to_string()),
@@ -71,6 +76,8 @@ impl ShownHoldings {
             ("fees", atoms(holdings.fees)),
             ("supply", atoms(holdings.supply)),
             ("key", self.key_source.clone()),
-        ])
+        ];
+        lines.extend(self.not_void.iter().map(|it| ("not void", it.text())));
+        output::list(lines)
     }
 }

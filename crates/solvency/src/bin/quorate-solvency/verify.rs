@@ -1,20 +1,22 @@
 //! `quorate solvency verify`.
 
-use std::path::Path;
-
 use anyhow::{Context, anyhow};
-use quorate_console::bundle::{self, KeyArgs};
+use quorate_console::bundle;
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::losses::remind;
 use quorate_console::output;
 use quorate_solvency::{Holdings, SolvencyFile, check};
 use quorate_types::{Decode, Hash32, ProofBundle};
 
+use crate::VerifyArgs;
+use crate::calls::block_on;
 use crate::shown::{About, ShownHoldings};
 
 /// Most bytes of a file that are read: a thousand parts.
 const FILE_BYTES_MAX: u64 = 2 << 30;
 
-pub(crate) fn run(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure> {
+pub(crate) fn run(args: &VerifyArgs, json: bool) -> Result<(), Failure> {
+    let (file, key) = (&args.file, &args.key);
     let unreadable = || format!("cannot read {}", file.display());
     let length = std::fs::metadata(file)
         .with_context(unreadable)
@@ -34,7 +36,9 @@ pub(crate) fn run(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure>
         .with_context(no_file)
         .or_fail(Kind::File)?;
     let bundle::Verdict {
-        verified, source, ..
+        verified,
+        source,
+        has_beacon,
     } = bundle::verify(&found.supply, &supply, key)?;
     let verified = verified
         .with_context(|| {
@@ -50,6 +54,16 @@ pub(crate) fn run(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure>
     let holdings = holdings
         .with_context(|| format!("{} proves nothing", file.display()))
         .or_fail(Kind::Unverified)?;
+    let head = verified.head().head();
+    let asking = args.losses.asking(&args.endpoint);
+    // Atoms that were made are the worse news, and no validator that is away shall hide it.
+    let not_void = match &asking {
+        Some(asking) if holdings.is_exact() => {
+            let trust = key.trust(&supply)?;
+            Some(block_on(asking.ask(&trust, (head.epoch, head.height)))?)
+        }
+        _ => None,
+    };
     let about = About {
         file: file.display().to_string(),
         bytes: bytes.len(),
@@ -57,10 +71,15 @@ pub(crate) fn run(file: &Path, key: &KeyArgs, json: bool) -> Result<(), Failure>
         head: verified.head(),
         state_root: verified.state_root().unwrap_or(Hash32::ZERO).to_hex(),
         key_source: source,
+        not_void,
     };
     let shown = ShownHoldings::new(about, &holdings);
     output::print(json, &shown, |shown| shown.text(&holdings))?;
-    require_exact(&holdings)
+    require_exact(&holdings)?;
+    if asking.is_none() {
+        remind(head.shard, has_beacon);
+    }
+    Ok(())
 }
 
 /// Whatever is proved, accounts and fees must be the supply.

@@ -1,21 +1,21 @@
 //! `--losses` and `--anchor`: whether a height that was certified still counts (SH20), and whether it always will (SH19).
 
-use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
+use clap::Args;
 use quorate_beacon::Operation;
-use quorate_console::beacon::{self, BeaconState, read_network};
-use quorate_console::client::Client;
-use quorate_console::epoch;
-use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::tell;
-use quorate_console::trust::Trust;
+use quorate_light::TrustedBeacon;
 use quorate_types::{Certificate, Epoch, Height, Losses, ShardId};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use super::time::time_of;
+use crate::beacon::{self, BeaconState};
+use crate::client::Client;
+use crate::failure::{Failure, Kind};
+use crate::time::time_of;
+use crate::trust::Trust;
+use crate::{epoch, tell};
 
 /// How long the beacon may refuse: it does while a committee turns, or stands still.
 const WAIT: Duration = Duration::from_secs(30);
@@ -25,8 +25,19 @@ const AGAIN: Duration = Duration::from_secs(1);
 const REFUSED: &str = "the beacon takes no certificate of this validator. That is behind, or its committee is handing over, or its \
                        shard stands still";
 
+/// What to ask about a file that verifies. One committee's key says nothing of the committee after a loss.
+#[derive(Debug, Args)]
+pub struct LossArgs {
+    /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far: then the exit code is 23.
+    #[arg(long, conflicts_with = "group_key")]
+    losses: bool,
+    /// Like --losses, and have the beacon's validator at this address anchor it: then no later loss can make it void.
+    #[arg(long, value_name = "URL", conflicts_with = "group_key")]
+    anchor: Option<String>,
+}
+
 /// Whom to ask about a file.
-pub(super) struct Asking<'a> {
+pub struct Asking<'a> {
     /// A validator of its shard.
     endpoint: &'a str,
     /// One of the beacon, if that is to anchor it.
@@ -35,7 +46,7 @@ pub(super) struct Asking<'a> {
 
 /// The certificate up to which no loss has made a height void.
 #[derive(Serialize)]
-pub(super) struct NotVoid {
+pub struct NotVoid {
     epoch: u64,
     height: u64,
     timestamp_ms: u64,
@@ -44,55 +55,63 @@ pub(super) struct NotVoid {
     anchored_at: Option<u64>,
 }
 
-impl<'a> Asking<'a> {
+impl LossArgs {
     /// What the flags call for.
-    pub(super) fn of(endpoint: &'a str, losses: bool, anchor: Option<&'a str>) -> Option<Self> {
-        let beacon = anchor;
-        (losses || beacon.is_some()).then_some(Self { endpoint, beacon })
+    #[must_use]
+    pub fn asking<'a>(&'a self, endpoint: &'a str) -> Option<Asking<'a>> {
+        let beacon = self.anchor.as_deref();
+        (self.losses || beacon.is_some()).then_some(Asking { endpoint, beacon })
     }
+}
 
-    /// Has it proved that a height of a shard counts, as the committee of an epoch has certified it.
-    pub(super) async fn ask(
-        &self,
-        genesis: Option<&Path>,
-        shard: ShardId,
-        certified: (Epoch, Height),
-    ) -> Result<NotVoid, Failure> {
-        let genesis = genesis.context("--losses and --anchor need --genesis FILE");
-        let genesis = genesis.or_fail(Kind::Usage)?;
-        let trust = Trust::of_shard(genesis, shard)?;
-        if self.beacon.is_some() && !can_be_lost(shard, trust.key.has_beacon()) {
-            let error = anyhow!(
-                "only a shard of a network with a beacon is anchored. No loss makes this chain's heights void: leave --anchor out"
-            );
-            return Err(Failure::new(Kind::Usage, error));
-        }
-        let client = self.connect(shard).await?;
+impl Asking<'_> {
+    /// Has it proved that a height of the shard of `trust` counts, as the committee of an epoch has certified it.
+    pub async fn ask(&self, trust: &Trust, certified: (Epoch, Height)) -> Result<NotVoid, Failure> {
+        let anchoring = self.anchoring(trust)?;
+        let client = self.connect(trust.key.shard()).await?;
         let counting = async || {
-            let (newest, losses) = epoch::losses(&client, &trust).await?;
+            let (newest, losses) = epoch::losses(&client, trust).await?;
             let header = &newest.header;
             require_counting(certified, &losses, (header.epoch, header.height))?;
             Ok::<_, Failure>(newest)
         };
         let newest = counting().await?;
-        let Some(beacon) = self.beacon else {
+        let Some((beacon, key)) = anchoring else {
             return Ok(NotVoid::new(&newest, None));
         };
 
-        let network = read_network(genesis)?;
         let beacon = Client::connect_by(beacon, "--anchor URL").await?;
         // A shard's validator would only say that it cannot read the certificate.
-        let advice = "--anchor must be a validator of the beacon, in the network of --genesis";
-        let asked = BeaconState::ask(&beacon, &network).await;
+        let advice = "--anchor must be a validator of the beacon, in the network of the file";
+        let asked = BeaconState::ask_under(&beacon, key).await;
         asked.map_err(|failure| failure.advise(advice.to_owned()))?;
         // The very certificate that proves the losses: one that is anchored later might be of a term after another loss.
         let attempt = async || {
             let newest = counting().await?;
             let operation = Operation::Anchor(Box::new(newest.clone()));
-            let at = beacon::submit(&beacon, &network, &operation).await?;
+            let at = beacon::submit_under(&beacon, key, &operation).await?;
             Ok(NotVoid::new(&newest, Some(at)))
         };
         until_taken(Instant::now() + WAIT, attempt).await
+    }
+
+    /// Address and key of the beacon, if it is to anchor.
+    fn anchoring<'t>(
+        &self,
+        trust: &'t Trust,
+    ) -> Result<Option<(&str, &'t TrustedBeacon)>, Failure> {
+        let Some(address) = self.beacon else {
+            return Ok(None);
+        };
+        match trust.key.beacon() {
+            Some(key) if trust.key.shard() != ShardId::BEACON => Ok(Some((address, key))),
+            _ => {
+                let error = anyhow!(
+                    "only a shard of a network with a beacon is anchored. No loss makes this chain's heights void: leave --anchor out"
+                );
+                Err(Failure::new(Kind::Usage, error))
+            }
+        }
     }
 
     async fn connect(&self, shard: ShardId) -> Result<Client, Failure> {
@@ -119,7 +138,9 @@ impl NotVoid {
         }
     }
 
-    pub(super) fn text(&self) -> String {
+    /// For people, behind the words "not void".
+    #[must_use]
+    pub fn text(&self) -> String {
         let (height, epoch, time) = (self.height, self.epoch, time_of(self.timestamp_ms));
         match self.anchored_at {
             None => format!("as of height {height} of epoch {epoch}, at {time}"),
@@ -130,17 +151,13 @@ impl NotVoid {
     }
 }
 
-/// Only a beacon gives a chain another committee, and never to its own.
-fn can_be_lost(shard: ShardId, has_beacon: bool) -> bool {
-    has_beacon && shard != ShardId::BEACON
-}
-
 /// Says what a good signature leaves open, to whoever has not asked.
-pub(super) fn remind(shard: ShardId, has_beacon: bool) {
-    if can_be_lost(shard, has_beacon) {
+pub fn remind(shard: ShardId, has_beacon: bool) {
+    // Only a beacon gives a chain another committee, and never to its own.
+    if has_beacon && shard != ShardId::BEACON {
         tell!(
             "note: a loss of shard {shard} can make this void. --losses asks whether one has, and --anchor BEACON rules it out; both \
-             take that shard's --endpoint, and --genesis in place of a key"
+             take that shard's --endpoint, and no --group-key"
         );
     }
 }
