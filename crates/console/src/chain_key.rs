@@ -170,4 +170,4 @@ impl ChainKey {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -54,6 +54,12 @@ impl Failure {
         }
     }
 
+    /// The error of this type that it goes back to.
+    #[must_use]
+    pub fn cause<E: std::error::Error + Send + Sync + 'static>(&self) -> Option<&E> {
+        self.error.downcast_ref()
+    }
+
     /// The same failure, told with more.
     #[must_use]
     pub fn context(self, more: impl fmt::Display + Send + Sync + 'static) -> Self {

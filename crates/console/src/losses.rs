@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 use quorate_beacon::Operation;
-use quorate_light::TrustedBeacon;
+use quorate_light::{LightError, TrustedBeacon};
 use quorate_types::{Certificate, Epoch, Height, Losses, ShardId};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -70,7 +70,7 @@ impl Asking<'_> {
         let anchoring = self.anchoring(trust)?;
         let client = self.connect(trust.key.shard()).await?;
         let counting = async || {
-            let (newest, losses) = epoch::losses(&client, trust).await?;
+            let (newest, losses) = epoch::losses(&client, trust).await.map_err(or_behind)?;
             let header = &newest.header;
             require_counting(certified, &losses, (header.epoch, header.height))?;
             Ok::<_, Failure>(newest)
@@ -197,6 +197,20 @@ async fn until_taken<T>(
     }
 }
 
+/// Who knows a later committee's key alone cannot verify what a validator of the first one says. That makes it no liar.
+fn or_behind(failure: Failure) -> Failure {
+    match failure.cause() {
+        Some(LightError::WrongEpoch { expected, found }) if found < expected => {
+            let error = anyhow!(
+                "the endpoint says that it is in epoch {found}, and cannot tell whether a height of epoch {expected} counts: ask \
+                 again, or another validator of that shard"
+            );
+            Failure::new(Kind::Incomplete, error)
+        }
+        _ => failure,
+    }
+}
+
 /// Fails unless the losses up to the `newest` height show that a certified one counts.
 fn require_counting(
     (epoch, height): (Epoch, Height),
@@ -227,9 +241,33 @@ fn require_counting(
 mod tests {
     use std::cell::RefCell;
 
-    use quorate_types::Loss;
+    use quorate_crypto::ShareSecret;
+    use quorate_node::random;
+    use quorate_types::{ChainId, Encode, Loss};
 
     use super::*;
+    use crate::chain_key::tests::certificate;
+
+    #[test]
+    fn a_validator_of_an_earlier_term_is_behind_and_no_liar() {
+        let [first, later] = [(); 2].map(|()| ShareSecret::random(&mut random::generator()));
+        let signed = certificate(&first);
+        let (own, shard) = (signed.header.chain, signed.header.shard);
+        let answer = quorate_rpc::types::v1::Certificate {
+            canonical: signed.to_bytes().into(),
+            ..Default::default()
+        };
+        for (chain, epoch, expected) in [
+            (own, 1, Kind::Incomplete),
+            (own, 0, Kind::Unverified),
+            (ChainId([9; 32]), 1, Kind::Unverified),
+        ] {
+            let key = later.public_key();
+            let trust = Trust::new(chain, shard, Epoch(epoch), key, String::new()).unwrap();
+            let failure = trust.verify(Some(&answer)).unwrap_err();
+            assert_eq!(or_behind(failure).kind(), expected, "{chain} {epoch}");
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn the_beacon_is_asked_again_while_it_refuses_and_no_longer_than_so_long() {

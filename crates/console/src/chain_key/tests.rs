@@ -10,7 +10,7 @@ use quorate_node::random;
 const CHAIN: ChainId = ChainId([1; 32]);
 const SHARD: ShardId = ShardId(1);
 
-fn certificate(secret: &ShareSecret) -> Certificate {
+pub(crate) fn certificate(secret: &ShareSecret) -> Certificate {
     let header = Header {
         chain: CHAIN,
         shard: SHARD,

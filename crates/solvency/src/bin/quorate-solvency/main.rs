@@ -73,7 +73,7 @@ struct VerifyArgs {
     #[command(flatten)]
     losses: LossArgs,
     /// The public listener of a validator of the file's shard, for --losses and --anchor.
-    #[arg(long, value_name = "URL", env = "QUORATE_ENDPOINT", default_value = ENDPOINT)]
+    #[arg(long, value_name = "URL", env = "QUORATE_ENDPOINT", hide_env_values = true, default_value = ENDPOINT)]
     endpoint: String,
 }
 
