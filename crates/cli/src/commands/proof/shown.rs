@@ -223,10 +223,7 @@ fn text(shown: &Shown) -> String {
     ];
     lines.extend(shown.not_void.iter().map(|it| ("not void", it.text())));
     lines.extend(shown.claim.lines());
-    lines
-        .iter()
-        .map(|(name, value)| format!("{name:12}  {value}\n"))
-        .collect()
+    output::list(lines)
 }
 
 #[cfg(test)]
