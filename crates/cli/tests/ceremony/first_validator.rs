@@ -80,14 +80,21 @@ impl Town {
             .strip_prefix("quorate ")
             .expect("a command of the program");
         let is_cheap = person != 0 && SEALING.iter().any(|command| line.starts_with(command));
+        // A test that is killed drops no `Town`.
+        let is_validator = line.split_whitespace().next() == Some("run");
         let log = std::fs::File::create(self.home(person).join(log)).unwrap();
         Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(line.split_whitespace())
             .args(is_cheap.then_some("--scrypt-log2=10"))
+            .args(is_validator.then_some("--exit-with-parent"))
             .current_dir(self.home(person))
             .env_clear()
             .env("QUORATE_ENDPOINT", format!("http://127.0.0.1:{}", port - 2))
-            .stdin(Stdio::null())
+            .stdin(if is_validator {
+                Stdio::piped()
+            } else {
+                Stdio::null()
+            })
             .stdout(log.try_clone().unwrap())
             .stderr(log)
             .spawn()
@@ -124,6 +131,14 @@ impl Town {
         }
     }
 
+    /// Waits until this person's validator has lost its seat, and ends by itself.
+    fn until_gone(&mut self, person: usize) {
+        self.until_logged(person, "not in the committee any more");
+        // `wait` would close it, and so end the validator.
+        let _input = self.running[person].stdin.take();
+        assert!(self.running[person].wait().unwrap().success());
+    }
+
     /// Eve gets the genesis file, and the seat of Di. She is away while the committee turns.
     fn seat_eve(&mut self) {
         let [configure, start, name, ..] = &commands_of(NETWORKS, "Another committee")[..] else {
@@ -153,8 +168,7 @@ impl Town {
             let told = read(&self.home(person).join("log"));
             assert_eq!(told.contains("named other seats"), person == 0, "{told}");
         }
-        self.until_logged(3, "not in the committee any more");
-        assert!(self.running[3].wait().unwrap().success());
+        self.until_gone(3);
         self.until_logged(1, "going on with the one before");
         self.running[EVE] = self.start(EVE, start, "validator.log");
     }
@@ -298,6 +312,5 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
     assert!(!warns());
     // Without a share Di still tells who sits, as whoever leaves does.
     town.running[3] = town.start(3, start, "validator.log");
-    town.until_logged(3, "not in the committee any more");
-    assert!(town.running[3].wait().unwrap().success());
+    town.until_gone(3);
 }
