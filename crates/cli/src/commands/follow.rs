@@ -1,24 +1,17 @@
 //! What becomes of a payment on another shard.
 
-use std::time::Duration;
+mod wait;
 
 use anyhow::anyhow;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::trust::Trust;
-use quorate_rpc::crossing::v1::Channel;
 use quorate_types::{AccountId, AssetId, Body, EntryKey, ShardId};
 use serde::Serialize;
-use tokio::time::Instant;
 
 use super::account;
 use super::entry::{Entry, entry};
 use crate::args::SigningArgs;
-
-/// How long carrying may take.
-const WAIT: Duration = Duration::from_secs(60);
-/// How often to look.
-const POLL: Duration = Duration::from_millis(200);
 
 /// The account that was paid, after the payment's message was consumed.
 #[derive(Serialize)]
@@ -123,36 +116,12 @@ impl Destination {
         own: ShardId,
         height: Option<u64>,
     ) -> Result<Arrived, Failure> {
-        let (shard, end) = (self.shard, Instant::now() + WAIT);
-        // Its message is among those that are there from that height on, sent or waiting for room.
-        let messages = until(end, async || {
-            let (channel, at) = channel(source, shard).await?;
-            require_height(source, at, height.unwrap_or_default())?;
-            let sent = channel
-                .sent
-                .ok_or_else(|| source.incomplete("number of messages"))?;
-            Ok(sent.saturating_add(channel.waiting()))
-        });
-        let messages = messages.await?;
-        let arrived = until(end, async || {
-            let (channel, at) = channel(&self.client, own).await?;
-            if channel.consumed() < messages {
-                return Err(not_carried(&channel, shard));
-            }
+        let account = async || {
             let arrived = self.account().await?;
-            require_height(&self.client, arrived.height, at)?;
-            Ok(arrived)
-        });
-        let arrived = arrived.await;
-        if arrived.as_ref().is_err_and(may_pass)
-            && channel(source, shard).await.is_ok_and(|(it, _)| it.stopped)
-        {
-            let error = anyhow!(
-                "the beacon has stopped shard {shard}, and the payment waits until that goes on: ask a validator of the beacon for `quorate validator list`"
-            );
-            return Err(Failure::new(Kind::Incomplete, error));
-        }
-        arrived
+            Ok((arrived.height, arrived))
+        };
+        let (from, to) = ((own, source), (self.shard, &self.client));
+        wait::consumed(from, to, height.unwrap_or_default(), account).await
     }
 
     /// The account that is paid, as it is now.
@@ -184,56 +153,4 @@ impl Destination {
             trusted: self.trust.source.clone(),
         })
     }
-}
-
-/// Why a payment has not come through this channel of a shard's.
-fn not_carried(channel: &Channel, shard: ShardId) -> Failure {
-    let error = if channel.stopped {
-        anyhow!(
-            "shard {shard} takes nothing of shard {}, which the beacon has stopped: ask a validator of the beacon for `quorate validator list`",
-            channel.shard
-        )
-    } else {
-        anyhow!(
-            "nobody has carried it to shard {shard} yet: `quorate shard status`, with --shard SHARD=URL for each shard, says \
-             whether that goes on, and `quorate doctor` whether its validators reach this shard"
-        )
-    };
-    Failure::new(Kind::Incomplete, error)
-}
-
-/// A validator that has started again may show less than it did.
-fn require_height(client: &Client, found: u64, least: u64) -> Result<(), Failure> {
-    if found >= least {
-        return Ok(());
-    }
-    let endpoint = client.endpoint();
-    let error =
-        anyhow!("{endpoint} is back at height {found}, from {least}: ask another validator");
-    Err(Failure::new(Kind::Endpoint, error))
-}
-
-/// Asks until there is an answer, or the time is up. Validators start again whenever a committee turns.
-async fn until<T>(end: Instant, ask: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
-    loop {
-        match ask().await {
-            Err(failure) if may_pass(&failure) && Instant::now() < end => {}
-            answer => return answer,
-        }
-        tokio::time::sleep(POLL).await;
-    }
-}
-
-fn may_pass(failure: &Failure) -> bool {
-    matches!(failure.kind(), Kind::Endpoint | Kind::Incomplete)
-}
-
-/// What a validator says of another shard, and at which height.
-async fn channel(client: &Client, other: ShardId) -> Result<(Channel, u64), Failure> {
-    let answer = client.channels().await?;
-    let header = answer.certificate.and_then(|it| it.header);
-    let header = header.ok_or_else(|| client.incomplete("certificate"))?;
-    let found = answer.channels.into_iter().find(|it| it.shard == other.0);
-    let found = found.ok_or_else(|| client.incomplete("channel"))?;
-    Ok((found, header.height()))
 }
