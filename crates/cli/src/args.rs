@@ -62,7 +62,7 @@ pub(crate) use randomness::RandomnessCommand;
 pub(crate) use shards::{AuditArgs, RelayArgs, ShardCommand, ShardStatusArgs};
 pub(crate) use top::TopArgs;
 pub(crate) use transaction::{SigningArgs, TransactionCommand, Wait};
-pub(crate) use trust::TrustArgs;
+pub(crate) use trust::{BeaconKeyArgs, TrustArgs};
 pub(crate) use validator::{ValidatorCommand, ValidatorJoinArgs, ValidatorLeaveArgs};
 pub(crate) use venue::VenueArgs;
 
@@ -337,11 +337,13 @@ pub(crate) enum CertificateCommand {
         /// The JSON.
         file: PathBuf,
         /// The group key to trust: 192 hexadecimal digits.
-        #[arg(long, value_name = "KEY", value_parser = threshold_key)]
+        #[arg(long, value_name = "KEY", value_parser = threshold_key, conflicts_with_all = ["beacon_key", "chain"])]
         group_key: Option<ThresholdKey>,
-        /// The genesis file whose group key is trusted. Either this or --group-key is needed.
+        /// The genesis file whose group key is trusted. This, --group-key or --beacon-key is needed.
         #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
         genesis: Option<PathBuf>,
+        #[command(flatten)]
+        beacon_key: Box<BeaconKeyArgs>,
         #[command(flatten)]
         losses: LossArgs,
     },

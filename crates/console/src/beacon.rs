@@ -71,7 +71,8 @@ pub fn read_network(genesis: &Path) -> Result<Network, Failure> {
         .or_fail(Kind::File)
 }
 
-fn key_of(network: &Network) -> Result<TrustedBeacon, Failure> {
+/// The key of a network's beacon.
+pub fn key_of(network: &Network) -> Result<TrustedBeacon, Failure> {
     let beacon = network.beacon.as_ref();
     let beacon = beacon.ok_or_else(|| anyhow!("the network has no beacon"));
     TrustedBeacon::new(network.id(), &beacon.or_fail(Kind::File)?.group_key).or_fail(Kind::File)

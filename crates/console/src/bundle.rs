@@ -16,13 +16,10 @@ use crate::client::Client;
 use crate::failure::{Failure, Kind, OrFail};
 use crate::parse::{chain_id, threshold_key};
 use crate::shards::Shards;
-use crate::trust::Trust;
+use crate::trust::{GIVEN, Trust};
 
 /// Variable that names the genesis file, unless a key is given otherwise.
 const GENESIS: &str = "QUORATE_GENESIS";
-
-/// Whose word a key is that stands in no file.
-const GIVEN: &str = "the command line";
 
 /// The key to verify with.
 #[derive(Debug, Args)]
@@ -109,10 +106,9 @@ pub fn verify(bytes: &[u8], bundle: &ProofBundle, args: &KeyArgs) -> Result<Verd
             let beacon = TrustedBeacon::new(chain, key).or_fail(Kind::Usage)?;
             if matches!(bundle.key, KeySource::Pinned { .. }) {
                 let error = anyhow!(
-                    "the file starts from its committee's key, and is not verified: give --genesis FILE, or --group-key KEY with the chain's id as --chain"
+                    "the file starts from its committee's key, and is not verified: give --genesis FILE, or get one that starts from the beacon's key, with --beacon URL"
                 );
-                let advice =
-                    "A shard's file starts from the beacon's key if it is made with --beacon URL.";
+                let advice = "Without --losses and --anchor, --group-key KEY with the chain's id as --chain verifies this one too.";
                 return Err(Failure::new(Kind::Unverified, error).advise(advice.to_owned()));
             }
             Ok(given(beacon.verify_bundle(bytes)))
@@ -179,13 +175,11 @@ pub fn verify_under(path: &Path, bytes: &[u8]) -> Result<Verdict, Failure> {
 /// [`Failure`].
 pub async fn vouched(
     beacon: &str,
-    genesis: Option<&Path>,
+    key: &TrustedBeacon,
     bundle: &ProofBundle,
 ) -> Result<KeySource, Failure> {
-    let genesis = genesis.context("with --beacon, give the network: --genesis FILE");
-    let network = Shards::read(genesis.or_fail(Kind::Usage)?)?.network;
-    let state =
-        BeaconState::ask(&Client::connect_by(beacon, "--beacon URL").await?, &network).await?;
+    let client = Client::connect_by(beacon, "--beacon URL").await?;
+    let state = BeaconState::ask_under(&client, key).await?;
     let (shard, epoch) = bundle.key.place();
     let proof = EpochProof::new(state.record.record(), &state.certificate, shard)
         .with_context(|| format!("the beacon has no record of shard {shard}"))

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::anyhow;
+use anyhow::{Context, anyhow};
 use quorate_files::genesis_file;
 use quorate_light::{LightError, TrustedBeacon, TrustedKey, VerifiedHeader};
 use quorate_rpc::common::v1::ServiceInfo;
@@ -13,6 +13,9 @@ use quorate_types::{ChainId, Encode, Epoch, EpochProof, Genesis, ShardId, Thresh
 use crate::chain_key::ChainKey;
 use crate::client::{Client, array};
 use crate::failure::{Failure, Kind, OrFail};
+
+/// Whose word a key is that stands in no file.
+pub const GIVEN: &str = "the command line";
 
 /// A key to verify with, and where it came from.
 pub struct Trust {
@@ -66,6 +69,22 @@ impl Trust {
         Self::new(chain, shard, facts.epoch, facts.group_key, source)?.vouched_in(&genesis)
     }
 
+    /// A beacon's key: for its own chain, and for whatever comes with its word.
+    pub fn of_beacon(beacon: TrustedBeacon, source: String) -> Result<Self, Failure> {
+        let (shard, key) = (ShardId::BEACON, *beacon.group_key().encoded());
+        let trust = Self::new(
+            beacon.network().of_shard(shard),
+            shard,
+            Epoch(0),
+            key,
+            source,
+        )?;
+        Ok(Self {
+            key: trust.key.vouched_by(beacon),
+            ..trust
+        })
+    }
+
     /// The key of the shard that a beacon's word is for, and those that the beacon gives it later.
     pub fn of_word(
         beacon: TrustedBeacon,
@@ -73,6 +92,7 @@ impl Trust {
         source: String,
     ) -> Result<Self, Failure> {
         let key = beacon.verify_key(&word.to_bytes());
+        let key = key.context("the beacon's word for the key does not verify: it is forged or damaged, or of another network");
         let key = key.or_fail(Kind::Unverified)?;
         // Like a genesis' key it may be handed on, and later certificates then come with no word.
         let group_key = *key.group_key().encoded();

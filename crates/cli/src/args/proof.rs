@@ -8,7 +8,7 @@ use quorate_console::losses::LossArgs;
 use quorate_types::{AccountId, Height, TransactionId};
 
 use super::parse::{account_id, height, transaction_id};
-use super::trust::TrustArgs;
+use super::trust::{BeaconKeyArgs, TrustArgs};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProofCommand {
@@ -64,9 +64,11 @@ pub(crate) struct ProofGetArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) out: PathBuf,
     /// The public listener of a validator of the network's beacon: the proof is then for whoever holds the beacon's key, and
-    /// starts from that. Needs a genesis file.
+    /// starts from that. Needs --genesis or --beacon-key.
     #[arg(long, value_name = "URL")]
     pub(crate) beacon: Option<String>,
     #[command(flatten)]
     pub(crate) trust: TrustArgs,
+    #[command(flatten)]
+    pub(crate) beacon_key: BeaconKeyArgs,
 }

@@ -9,9 +9,12 @@ use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::{Asking, NotVoid, remind};
 use quorate_console::output;
-use quorate_console::trust::Trust;
+use quorate_console::trust::{GIVEN, Trust};
 use quorate_files::{genesis_file, text};
-use quorate_types::{Certificate, Decode, Encode, EpochProof, Height, ProofBundle, ThresholdKey};
+use quorate_light::TrustedBeacon;
+use quorate_types::{
+    Certificate, Decode, Encode, EpochProof, Header, Height, ProofBundle, ShardId, ThresholdKey,
+};
 use serde::Serialize;
 
 use crate::args::{CertificateCommand, TrustArgs};
@@ -29,6 +32,42 @@ struct Verified {
     not_void: Option<NotVoid>,
 }
 
+/// What a certificate is verified under.
+enum Key<'a> {
+    Group(ThresholdKey),
+    Beacon(&'a TrustedBeacon),
+    Genesis(&'a Path),
+}
+
+impl Key<'_> {
+    /// What verifies a header that comes with this word of a beacon, or with none.
+    fn trust(&self, header: &Header, vouched: &[u8]) -> Result<Trust, Failure> {
+        let (source, shard) = (GIVEN.to_owned(), header.shard);
+        match *self {
+            Self::Group(key) => Trust::new(header.chain, shard, header.epoch, key, source),
+            Self::Genesis(path) => {
+                let genesis = genesis_file::read(path).or_fail(Kind::File)?;
+                Trust::from_genesis(&genesis, format!("the genesis file {}", path.display()))
+            }
+            Self::Beacon(beacon) if !vouched.is_empty() => {
+                let word =
+                    EpochProof::from_bytes(vouched).context("`vouched` is no word of a beacon");
+                Trust::of_word(beacon.clone(), &word.or_fail(Kind::Unverified)?, source)
+            }
+            Self::Beacon(beacon) if shard == ShardId::BEACON => {
+                Trust::of_beacon(beacon.clone(), source)
+            }
+            Self::Beacon(_) => {
+                let error = anyhow!(
+                    "the certificate has no word of the beacon for its key, as in a shard's first term, and is not verified: give \
+                     --genesis FILE of shard {shard}, or have its height proved with `quorate proof get finality --beacon URL`"
+                );
+                Err(Failure::new(Kind::Unverified, error))
+            }
+        }
+    }
+}
+
 pub(crate) async fn run(
     command: CertificateCommand,
     endpoint: &str,
@@ -40,10 +79,14 @@ pub(crate) async fn run(
             file,
             group_key,
             genesis,
+            beacon_key,
             losses,
         } => {
-            let asking = losses.asking(endpoint);
-            verify(&file, group_key, genesis.as_deref(), asking, json).await
+            let beacon = beacon_key.trusted()?;
+            let key = (group_key.map(Key::Group))
+                .or(beacon.as_ref().map(Key::Beacon))
+                .or(genesis.as_deref().map(Key::Genesis));
+            verify(&file, key, losses.asking(endpoint), json).await
         }
         CertificateCommand::Report {
             first,
@@ -147,35 +190,25 @@ fn open(file: &Path) -> Result<(ShownCertificate, Certificate), Failure> {
 
 async fn verify(
     file: &Path,
-    group_key: Option<ThresholdKey>,
-    genesis: Option<&Path>,
+    key: Option<Key<'_>>,
     asking: Option<Asking<'_>>,
     json: bool,
 ) -> Result<(), Failure> {
     let (shown, certificate) = open(file)?;
     let header = &certificate.header;
-    let trust = match (group_key, genesis) {
-        (Some(key), _) => Trust::new(
-            header.chain,
-            header.shard,
-            header.epoch,
-            key,
-            "the command line".into(),
-        )?,
-        (None, Some(path)) => {
-            let genesis = genesis_file::read(path).or_fail(Kind::File)?;
-            Trust::from_genesis(&genesis, format!("the genesis file {}", path.display()))?
-        }
-        (None, None) => {
-            let error = anyhow!("give the group key to trust: --group-key KEY or --genesis FILE");
-            return Err(Failure::new(Kind::Usage, error));
-        }
-    };
-    // Whoever names a key needs nobody's word for it.
-    let vouched = shown.vouched.as_ref().filter(|_| group_key.is_none());
+    let key = key.context(
+        "give the key to trust: --genesis FILE, --group-key KEY, or --beacon-key KEY with --chain ID",
+    );
+    let key = key.or_fail(Kind::Usage)?;
+    // Whoever names the committee's key needs nobody's word for it.
+    let vouched = shown
+        .vouched
+        .as_ref()
+        .filter(|_| !matches!(key, Key::Group(_)));
     let vouched = hex::decode(vouched.map_or("", String::as_str))
         .context("`vouched` must be hexadecimal digits")
         .or_fail(Kind::File)?;
+    let trust = key.trust(header, &vouched)?;
     let verified = trust.key.verify_bytes(&certificate.to_bytes(), &vouched);
     let verified = verified.map_err(|error| {
         let (name, source) = (file.display(), &trust.source);
@@ -190,9 +223,12 @@ async fn verify(
     let whose = trust.whose_key(!vouched.is_empty());
     let mut not_void = None;
     if let Some(asking) = asking {
-        let genesis = genesis.context("--losses and --anchor need --genesis FILE");
-        let trust = Trust::of_shard(genesis.or_fail(Kind::Usage)?, header.shard)?;
-        not_void = Some(asking.ask(&trust, (header.epoch, header.height)).await?);
+        // The beacon's genesis verifies certificates of all shards, and the question is about one.
+        let of_shard = match key {
+            Key::Genesis(path) => &Trust::of_shard(path, header.shard)?,
+            Key::Group(_) | Key::Beacon(_) => &trust,
+        };
+        not_void = Some(asking.ask(of_shard, (header.epoch, header.height)).await?);
     }
     let verdict = Verified {
         verified: true,

@@ -5,16 +5,17 @@ mod shown;
 use std::path::Path;
 
 use anyhow::{Context, anyhow};
+use quorate_console::beacon::{key_of, read_network};
 use quorate_console::bundle::{self, KeyArgs, Verdict, verify_under, vouched};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::{Asking, remind};
-use quorate_console::trust::{Trust, unverified};
+use quorate_console::trust::{GIVEN, Trust, unverified};
 use quorate_files::{Audience, Existing, text, write_file};
-use quorate_light::VerifiedBundle;
+use quorate_light::{TrustedBeacon, VerifiedBundle};
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
-use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle};
+use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle, ShardId};
 
 use self::shown::print;
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
@@ -53,7 +54,7 @@ pub(crate) async fn fetch(
     height: Option<Height>,
     args: &ProofGetArgs,
 ) -> Result<(usize, VerifiedBundle, String), Failure> {
-    let ProofGetArgs { out, beacon, trust } = args;
+    let (pinned, genesis) = (args.beacon_key.trusted()?, args.trust.genesis.as_deref());
     let request = GetProofRequest {
         subject: asked.clone(),
         height: height.map(|height| height.0),
@@ -64,17 +65,20 @@ pub(crate) async fn fetch(
         .context("the endpoint's answer is malformed")
         .or_fail(Kind::Endpoint)?;
     require_about(&bundle.claim, asked.as_ref())?;
-    if let Some(beacon) = beacon
-        && matches!(bundle.key, KeySource::Pinned { .. })
-    {
-        let key = vouched(beacon, trust.genesis.as_deref(), &bundle).await?;
-        bytes = ProofBundle { key, ..bundle }.to_bytes();
+    if let KeySource::Pinned { shard, .. } = bundle.key {
+        if let Some(beacon) = &args.beacon {
+            let key = vouched(beacon, &beacon_key(pinned.clone(), genesis)?, &bundle).await?;
+            bytes = ProofBundle { key, ..bundle }.to_bytes();
+        } else if pinned.is_some() {
+            return Err(not_vouched(shard));
+        }
     }
     let Verdict {
         verified, source, ..
-    } = match &trust.genesis {
-        Some(path) => verify_under(path, &bytes)?,
-        None => Verdict::under(Trust::establish(None, client).await?, &bytes),
+    } = match (pinned, genesis) {
+        (Some(beacon), _) => Verdict::under(Trust::of_beacon(beacon, GIVEN.into())?, &bytes),
+        (None, Some(path)) => verify_under(path, &bytes)?,
+        (None, None) => Verdict::under(Trust::establish(None, client).await?, &bytes),
     };
     let verified = verified.map_err(|error| unverified("proof", error))?;
     let found = verified.head().head().height;
@@ -82,8 +86,38 @@ pub(crate) async fn fetch(
         let error = anyhow!("asked for another height, the endpoint answers with {found}");
         return Err(Failure::new(Kind::Unverified, error));
     }
-    write_file(out, &bytes, Audience::Everybody, Existing::Keep).or_fail(Kind::File)?;
+    write_file(&args.out, &bytes, Audience::Everybody, Existing::Keep).or_fail(Kind::File)?;
     Ok((bytes.len(), verified, source))
+}
+
+/// What the answer of `--beacon` is verified under.
+fn beacon_key(
+    pinned: Option<TrustedBeacon>,
+    genesis: Option<&Path>,
+) -> Result<TrustedBeacon, Failure> {
+    match (pinned, genesis) {
+        (Some(beacon), _) => Ok(beacon),
+        (None, Some(path)) => key_of(&read_network(path)?),
+        (None, None) => {
+            let error = anyhow!(
+                "with --beacon, give the network: --genesis FILE, or --beacon-key KEY with --chain ID"
+            );
+            Err(Failure::new(Kind::Usage, error))
+        }
+    }
+}
+
+/// Why a file that starts from its committee's key is of no use under a beacon's.
+fn not_vouched(shard: ShardId) -> Failure {
+    let error = match shard {
+        ShardId::BEACON => anyhow!(
+            "the endpoint's proof is of no shard of a beacon's network: give --endpoint a validator of a shard, or --genesis FILE in place of --beacon-key"
+        ),
+        _ => anyhow!(
+            "the endpoint has no word of the beacon for the key of shard {shard}, as in a shard's first term: add --beacon URL, a validator of the beacon"
+        ),
+    };
+    Failure::new(Kind::Usage, error)
 }
 
 /// A good proof about something else is no answer.

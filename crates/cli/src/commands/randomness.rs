@@ -6,7 +6,7 @@ use anyhow::{Context, anyhow, ensure};
 use quorate_console::client::{Client, array};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_console::trust::Trust;
+use quorate_console::trust::{GIVEN, Trust};
 use quorate_files::genesis_file;
 use quorate_files::read_text;
 use quorate_light::verify_message;
@@ -118,7 +118,7 @@ fn verify(
         .with_context(|| format!("{} is no round of randomness", file.display()))
         .or_fail(Kind::File)?;
     let (key, trusted) = match (group_key, genesis) {
-        (Some(key), _) => (key, "the command line".to_owned()),
+        (Some(key), _) => (key, GIVEN.to_owned()),
         (None, Some(path)) => {
             let genesis = genesis_file::read(path).or_fail(Kind::File)?;
             (

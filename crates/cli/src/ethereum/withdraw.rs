@@ -12,7 +12,7 @@ use quorate_types::{EntryKey, EthereumAddress, Hash32, TransactionId};
 use serde::Serialize;
 
 use super::status::NO_VAULT;
-use crate::args::{EthereumWithdrawArgs, ProofGetArgs, Wait};
+use crate::args::{BeaconKeyArgs, EthereumWithdrawArgs, ProofGetArgs, Wait};
 use crate::commands::market::Market;
 use crate::commands::run::Stop;
 use crate::commands::{proof, transaction};
@@ -75,6 +75,7 @@ pub(super) async fn run(
             out: out.clone(),
             beacon: None,
             trust: signing.trust.clone(),
+            beacon_key: BeaconKeyArgs::default(),
         };
         let id = TransactionId::from_hex(&operation.transaction);
         let subject = id.map(|id| Subject::TransactionId(id.0.to_vec().into()));

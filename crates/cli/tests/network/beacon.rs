@@ -16,6 +16,7 @@ use crate::db::move_history;
 use crate::fork::report_fork;
 use crate::layout::pace;
 use crate::pair::{ALL, Shard, lay_out, write_swap};
+use crate::pinned::Pinned;
 use crate::reseat::epoch;
 
 /// What a refusal by a validator ends with, a proof that proves nothing, and a question that an endpoint does not answer.
@@ -236,6 +237,9 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert_eq!(status, "400", "{told}");
     assert!(told.contains("the network has no such shard"), "{told}");
 
+    let pin = Pinned::of(&beacon.committee, &one.committee);
+    pin.in_the_first_term();
+
     // The beacon's own chain is proved like any other.
     let proof = root.join("beacon.proof").display().to_string();
     let get = ["--json", "--endpoint", &url, "proof", "get", "finality"];
@@ -306,6 +310,7 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert!(term.is_some_and(|term| term != "0"), "{term:?}");
 
     anchor_files(&first_term, &beacon.committee, &one.committee).await;
+    pin.in_a_later_term();
     report_fork(root, &beacon.committee, &one.committee).await;
     move_history(&mut one.committee).await;
 }

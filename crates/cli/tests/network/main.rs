@@ -28,6 +28,7 @@ mod newcomer;
 mod operator;
 mod pair;
 mod paying;
+mod pinned;
 mod proof;
 mod replaced;
 mod reseat;

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use anyhow::{Context, anyhow};
+use quorate_console::beacon::{key_of, read_network};
 use quorate_console::bundle::{Verdict, verify_under, vouched};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
@@ -56,7 +57,10 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
     let mut supply = ProofBundle::pinned(&certificate, claim);
     supply.key = match (exported.vouched, &args.beacon) {
         (Some(word), _) => KeySource::Beacon(Box::new(word)),
-        (None, Some(beacon)) => block_on(vouched(beacon, Some(&args.genesis), &supply))?,
+        (None, Some(beacon)) => {
+            let key = key_of(&read_network(&args.genesis)?)?;
+            block_on(vouched(beacon, &key, &supply))?
+        }
         (None, None) => supply.key,
     };
     let supply = supply.to_bytes();
