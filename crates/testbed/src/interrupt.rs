@@ -1,4 +1,4 @@
-//! Ctrl-C. It ends a run with a summary once that listens for it, and anything else at once, after tidying up.
+//! Ctrl-C. The first one ends a run with a summary, once that listens for it. Any other ends the program at once, after tidying up.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -9,12 +9,15 @@ use signal_hook::consts::SIGINT;
 use signal_hook::low_level::emulate_default_handler;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::Run;
 
 /// How long work has to come to a pause.
 const GRACE: Duration = Duration::from_secs(1);
+
+/// Signals that come so soon after one are the same: `timeout` sends its own to the program, and then to its group.
+const ECHO: Duration = Duration::from_millis(100);
 
 /// Whether the command takes care of Ctrl-C by itself. Like signals, that is a matter of the whole process.
 static IS_HEARD: AtomicBool = AtomicBool::new(false);
@@ -26,13 +29,13 @@ pub(crate) fn listen_for_ctrl_c() -> anyhow::Result<Signal> {
     Ok(ctrl_c)
 }
 
-/// Does work that has processes and temporary directories. A Ctrl-C that it does not listen for drops it, and so those, and then ends
-/// the program as that signal does. Work that computes without a pause cannot be dropped, and is ended all the same.
+/// Does work that has processes and temporary directories. A Ctrl-C that it does not listen for, or a second one, drops it, and so those,
+/// and then ends the program as that signal does. Work that computes without a pause cannot be dropped, and is ended all the same.
 pub(crate) async fn tidily(work: Run) -> Result<(), Failure> {
     let mut ctrl_c = listen()?;
     let (tell, told) = oneshot::channel();
     let watch = tokio::spawn(async move {
-        if ctrl_c.recv().await.is_some() && !IS_HEARD.load(Ordering::Relaxed) {
+        if final_ctrl_c(&mut ctrl_c).await.is_some() {
             let _ = tell.send(());
             sleep(GRACE).await;
             // It ends the program in any case: by abort, if the signal does not.
@@ -47,6 +50,17 @@ pub(crate) async fn tidily(work: Run) -> Result<(), Failure> {
         done = work => return done,
     }
     Ok(emulate_default_handler(SIGINT).context("cannot end by SIGINT")?)
+}
+
+/// Waits for a Ctrl-C that the command does not take care of.
+async fn final_ctrl_c(ctrl_c: &mut Signal) -> Option<()> {
+    ctrl_c.recv().await?;
+    if IS_HEARD.load(Ordering::Relaxed) {
+        let echoes = async { while ctrl_c.recv().await.is_some() {} };
+        let _ = timeout(ECHO, echoes).await;
+        ctrl_c.recv().await?;
+    }
+    Some(())
 }
 
 fn listen() -> anyhow::Result<Signal> {

@@ -345,6 +345,27 @@ async fn ctrl_c_ends_a_devnet_that_waits_for_a_validator_just_then() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_second_ctrl_c_ends_a_devnet_whose_checks_wait() {
+    let mut devnet = Endless::start();
+    let pids = devnet.pids().await;
+    let mut story = BufReader::new(devnet.process.stderr.take().unwrap()).lines();
+    assert!(story.any(|line| line.unwrap().contains("/4 up")));
+    for pid in &pids[2..] {
+        kill(*pid, Signal::SIGSTOP).unwrap();
+    }
+    let own = Pid::from_raw(devnet.process.id().try_into().unwrap());
+    let has_ended = async || {
+        kill(own, Signal::SIGINT).unwrap();
+        tokio::time::sleep(Duration::from_millis(300)).await;
+        devnet.process.try_wait().unwrap().is_some()
+    };
+    until("the end of the devnet", String::new, has_ended).await;
+    let ended = devnet.process.wait().unwrap();
+    assert_eq!(ended.signal(), Some(Signal::SIGINT as i32), "{ended}");
+    all_gone(pids).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn ctrl_c_during_a_key_ceremony_leaves_no_files() {
     for command in [&["devnet"][..], &["bench", "bank"]] {
         let folder = TempDir::new().unwrap();
