@@ -19,7 +19,7 @@ use crate::shards::Shards;
 use crate::trust::{GIVEN, Trust};
 
 /// Variable that names the genesis file, unless a key is given otherwise.
-const GENESIS: &str = "QUORATE_GENESIS";
+pub const GENESIS: &str = "QUORATE_GENESIS";
 
 /// The key to verify with.
 #[derive(Debug, Args)]
@@ -106,10 +106,13 @@ pub fn verify(bytes: &[u8], bundle: &ProofBundle, args: &KeyArgs) -> Result<Verd
             let beacon = TrustedBeacon::new(chain, key).or_fail(Kind::Usage)?;
             if matches!(bundle.key, KeySource::Pinned { .. }) {
                 let error = anyhow!(
-                    "the file starts from its committee's key, and is not verified: give --genesis FILE, or get one that starts from the beacon's key, with --beacon URL"
+                    "the file starts from its committee's key, and is not verified: give --genesis FILE in place of --beacon-key and --chain"
                 );
-                let advice = "Without --losses and --anchor, --group-key KEY with the chain's id as --chain verifies this one too.";
-                return Err(Failure::new(Kind::Unverified, error).advise(advice.to_owned()));
+                let mut advice = "Without --losses and --anchor, --group-key KEY with the chain's id as --chain will do too.".to_owned();
+                if shard != ShardId::BEACON {
+                    advice += " A shard's file starts from the beacon's key if it is made with --beacon URL.";
+                }
+                return Err(Failure::new(Kind::Unverified, error).advise(advice));
             }
             Ok(given(beacon.verify_bundle(bytes)))
         }
@@ -188,12 +191,13 @@ pub async fn vouched(
     if recorded != epoch {
         let who_is_late = match recorded < epoch {
             true => "the beacon has the next record",
-            false => "the shard has gone over, and with a newer export if it is from one",
+            false => "the shard has gone over (a state that was exported must be exported anew)",
         };
         let error = anyhow!(
             "the committee of shard {shard} is that of epoch {epoch}, and the beacon has recorded epoch {recorded}: try again when {who_is_late}"
         );
-        return Err(Failure::new(Kind::Endpoint, error));
+        let advice = "If that lasts, see that shard and beacon are of one network.";
+        return Err(Failure::new(Kind::Endpoint, error).advise(advice.to_owned()));
     }
     Ok(KeySource::Beacon(Box::new(proof)))
 }

@@ -92,7 +92,7 @@ impl Trust {
         source: String,
     ) -> Result<Self, Failure> {
         let key = beacon.verify_key(&word.to_bytes());
-        let key = key.context("the beacon's word for the key does not verify: it is forged or damaged, or of another network");
+        let key = key.context("the beacon's word for the key does not verify: it is forged or damaged, or not of this beacon and network");
         let key = key.or_fail(Kind::Unverified)?;
         // Like a genesis' key it may be handed on, and later certificates then come with no word.
         let group_key = *key.group_key().encoded();

@@ -25,6 +25,7 @@ use crate::shown::ShownCertificate;
 struct Verified {
     verified: bool,
     chain: String,
+    shard: u32,
     height: u64,
     header_hash: String,
     trusted: String,
@@ -60,7 +61,7 @@ impl Key<'_> {
             Self::Beacon(_) => {
                 let error = anyhow!(
                     "the certificate has no word of the beacon for its key, as in a shard's first term, and is not verified: give \
-                     --genesis FILE of shard {shard}, or have its height proved with `quorate proof get finality --beacon URL`"
+                     --genesis FILE of shard {shard} in place of --beacon-key and --chain"
                 );
                 Err(Failure::new(Kind::Unverified, error))
             }
@@ -82,7 +83,7 @@ pub(crate) async fn run(
             beacon_key,
             losses,
         } => {
-            let beacon = beacon_key.trusted()?;
+            let beacon = beacon_key.trusted(genesis.as_deref())?;
             let key = (group_key.map(Key::Group))
                 .or(beacon.as_ref().map(Key::Beacon))
                 .or(genesis.as_deref().map(Key::Genesis));
@@ -197,7 +198,7 @@ async fn verify(
     let (shown, certificate) = open(file)?;
     let header = &certificate.header;
     let key = key.context(
-        "give the key to trust: --genesis FILE, --group-key KEY, or --beacon-key KEY with --chain ID",
+        "give the key to trust: --group-key KEY or --genesis FILE, or --beacon-key KEY with --chain ID",
     );
     let key = key.or_fail(Kind::Usage)?;
     // Whoever names the committee's key needs nobody's word for it.
@@ -233,21 +234,28 @@ async fn verify(
     let verdict = Verified {
         verified: true,
         chain: verified.header().chain.to_hex(),
+        shard: verified.header().shard.0,
         height: verified.header().height.0,
         header_hash: verified.hash().to_hex(),
         trusted: trust.source,
         not_void,
     };
+    let has_beacon = trust.key.beacon().is_some() || shown.vouched.is_some();
+    // A beacon's key admits all chains of its network.
+    let which = match header.shard {
+        _ if !has_beacon => String::new(),
+        ShardId::BEACON => " (the beacon)".to_owned(),
+        shard => format!(" (shard {shard})"),
+    };
     output::print(json, &verdict, |verdict| {
         let not_void = verdict.not_void.as_ref();
         let not_void = not_void.map_or_else(String::new, |it| format!(", not void {}", it.text()));
         format!(
-            "height {} of chain {} is final{not_void}; {whose}",
+            "height {} of chain {}{which} is final{not_void}; {whose}",
             verdict.height, verdict.chain
         )
     })?;
     if verdict.not_void.is_none() {
-        let has_beacon = trust.key.beacon().is_some() || shown.vouched.is_some();
         remind(header.shard, has_beacon);
     }
     Ok(())

@@ -43,7 +43,8 @@ async fn get(subject: ProofSubject, endpoint: &str, json: bool) -> Result<(), Fa
             (get, None, Some(Subject::TransactionId(id)))
         }
     };
-    let (bytes, verified, source) = fetch(&client, asked, height, &args).await?;
+    let fetched = fetch(&client, asked, height, &args).await;
+    let (bytes, verified, source) = fetched.map_err(|failure| args.beacon_key.doubted(failure))?;
     print(&args.out, bytes, &verified, source, None, json)
 }
 
@@ -54,7 +55,8 @@ pub(crate) async fn fetch(
     height: Option<Height>,
     args: &ProofGetArgs,
 ) -> Result<(usize, VerifiedBundle, String), Failure> {
-    let (pinned, genesis) = (args.beacon_key.trusted()?, args.trust.genesis.as_deref());
+    let genesis = args.trust.genesis.as_deref();
+    let pinned = args.beacon_key.trusted(genesis)?;
     let request = GetProofRequest {
         subject: asked.clone(),
         height: height.map(|height| height.0),
@@ -66,11 +68,12 @@ pub(crate) async fn fetch(
         .or_fail(Kind::Endpoint)?;
     require_about(&bundle.claim, asked.as_ref())?;
     if let KeySource::Pinned { shard, .. } = bundle.key {
+        if pinned.is_some() && (args.beacon.is_none() || shard == ShardId::BEACON) {
+            return Err(not_vouched(shard));
+        }
         if let Some(beacon) = &args.beacon {
             let key = vouched(beacon, &beacon_key(pinned.clone(), genesis)?, &bundle).await?;
             bytes = ProofBundle { key, ..bundle }.to_bytes();
-        } else if pinned.is_some() {
-            return Err(not_vouched(shard));
         }
     }
     let Verdict {
@@ -111,7 +114,7 @@ fn beacon_key(
 fn not_vouched(shard: ShardId) -> Failure {
     let error = match shard {
         ShardId::BEACON => anyhow!(
-            "the endpoint's proof is of no shard of a beacon's network: give --endpoint a validator of a shard, or --genesis FILE in place of --beacon-key"
+            "the endpoint is of a beacon, or of a chain without one, whose files start from its own key: give --endpoint a validator of a shard, or --genesis FILE in place of --beacon-key and --chain"
         ),
         _ => anyhow!(
             "the endpoint has no word of the beacon for the key of shard {shard}, as in a shard's first term: add --beacon URL, a validator of the beacon"

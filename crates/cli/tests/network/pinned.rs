@@ -1,12 +1,13 @@
 //! Somebody who has the beacon's key, and no genesis file, gets and verifies files.
 
 use std::path::PathBuf;
+use std::process::Stdio;
 
 use quorate_console::beacon::read_network;
 use quorate_types::{ChainId, ShardId};
 use serde_json::Value;
 
-use crate::committee::{Committee, finished};
+use crate::committee::{Committee, finished, quorate};
 
 #[derive(Clone)]
 pub(crate) struct Pinned {
@@ -58,7 +59,24 @@ impl Pinned {
         );
         let file = self.keep("pinned-beacon.json", &self.at_beacon);
         let verify = ["certificate", "verify", &file];
-        assert_eq!(self.shown(&verify)["verified"], true);
+        assert_eq!(self.shown(&verify)["shard"], 0);
+        let genesis = self.path("genesis.json");
+        self.refuses(
+            &[&verify[..], &["--genesis", &genesis]].concat(),
+            2,
+            "not both",
+        );
+        let mut usual = quorate(&verify);
+        usual.args(["--chain", &self.network, "--beacon-key", &self.key]);
+        let shown = usual
+            .env("QUORATE_GENESIS", genesis)
+            .stdout(Stdio::piped())
+            .output()
+            .unwrap();
+        assert!(
+            String::from_utf8_lossy(&shown.stdout).contains("(the beacon) is final"),
+            "{shown:?}"
+        );
         for mistaken in self.mistaken() {
             mistaken.refuses(&verify, 5, "does not verify");
         }
@@ -71,11 +89,12 @@ impl Pinned {
         let certificate = self.keep("pinned-later.json", &self.at_shard);
         let verify = ["certificate", "verify", &certificate];
         for mistaken in self.mistaken() {
-            mistaken.refuses(&get, 5, "does not verify");
+            mistaken.refuses(&get, 5, "compare --beacon-key and --chain");
             mistaken.refuses(&verify, 5, "does not verify");
         }
         assert_eq!(self.shown(&get)["trusted"], "the command line");
         let shown = self.shown(&[&verify[..], &["--anchor", &self.at_beacon]].concat());
+        assert_eq!(shown["shard"], 1);
         assert!(shown["not_void"]["anchored_at"].is_u64(), "{shown}");
 
         // A good word for the key says nothing of the signature.
