@@ -1,8 +1,8 @@
 //! `quorate devnet`, and the commands that talk to what it runs.
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, Lines, Read};
 use std::os::unix::process::ExitStatusExt;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, ChildStderr, Command, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
@@ -267,6 +267,13 @@ impl Endless {
         pids.map(|validator| Pid::from_raw(validator["pid"].as_i64().unwrap().try_into().unwrap()))
             .collect()
     }
+
+    /// Waits for its first line of progress, and gives the later ones.
+    fn until_running(&mut self) -> Lines<BufReader<ChildStderr>> {
+        let mut story = BufReader::new(self.process.stderr.take().unwrap()).lines();
+        assert!(story.any(|line| line.unwrap().contains("/4 up")));
+        story
+    }
 }
 
 impl Drop for Endless {
@@ -330,8 +337,7 @@ async fn a_dead_validator_ends_the_devnet_with_its_own_exit_code() {
 async fn ctrl_c_ends_a_devnet_that_waits_for_a_validator_just_then() {
     let mut devnet = Endless::start();
     let pids = devnet.pids().await;
-    let mut story = BufReader::new(devnet.process.stderr.take().unwrap()).lines();
-    assert!(story.any(|line| line.unwrap().contains("/4 up")));
+    let story = devnet.until_running();
     kill(pids[3], Signal::SIGSTOP).unwrap();
     // It asks all for their metrics once a second.
     tokio::time::sleep(Duration::from_millis(1_500)).await;
@@ -348,8 +354,7 @@ async fn ctrl_c_ends_a_devnet_that_waits_for_a_validator_just_then() {
 async fn a_second_ctrl_c_ends_a_devnet_whose_checks_wait() {
     let mut devnet = Endless::start();
     let pids = devnet.pids().await;
-    let mut story = BufReader::new(devnet.process.stderr.take().unwrap()).lines();
-    assert!(story.any(|line| line.unwrap().contains("/4 up")));
+    let _story = devnet.until_running();
     for pid in &pids[2..] {
         kill(*pid, Signal::SIGSTOP).unwrap();
     }
