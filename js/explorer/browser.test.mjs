@@ -122,6 +122,7 @@ test("accounts, transactions and heights are found and verified", async () => {
   const old = await find("1");
   assert.equal(old.verdict, "verified", old.text);
   assert.match(old.text, /Height 1 is final/);
+  assert.doesNotMatch(old.text, /1970-/);
   const nobody = await find("00".repeat(32));
   assert.match(nobody.text, /no such account/);
   // The two questions about an id: the first one's answer is that there is no such transaction.

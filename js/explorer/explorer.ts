@@ -52,9 +52,11 @@ function grouped(number: bigint): string {
   return number.toLocaleString("en");
 }
 
-function timeOf(ms: bigint): string {
+/** In UTC. A chain's first commits claim no time (AG9). */
+function timeOf(ms: bigint, zone = ""): string {
+  if (ms === 0n) return "no time yet";
   const time = new Date(Number(ms));
-  return Number.isNaN(time.getTime()) ? `${ms} ms` : time.toISOString().replace("T", " ").slice(0, 19);
+  return Number.isNaN(time.getTime()) ? `${ms} ms` : time.toISOString().replace("T", " ").slice(0, 19) + zone;
 }
 
 /** What came of a file: proved, or refused and why. */
@@ -273,7 +275,7 @@ function card(verdict: Verdict): Content[] {
   const [title, facts] = told(proved);
   if (verdict.mind) facts.push(["Mind", verdict.mind]);
   const height = proved.newest === proved.height ? `${proved.height}` : `${proved.height}, under the signature of ${proved.newest}`;
-  const all: [string, Content][] = [...facts, ["Height", height], ["Time", `${timeOf(proved.time)} UTC`],
+  const all: [string, Content][] = [...facts, ["Height", height], ["Time", timeOf(proved.time, " UTC")],
     ["Shard, epoch", `${proved.shard}, ${proved.epoch}`], ["Header", make("code", "", proved.hash)]];
   return [titled(title), make("dl", "", ...all.flatMap(([name, value]) => [make("dt", "", name), make("dd", "", value)]))];
 }

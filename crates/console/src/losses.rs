@@ -143,7 +143,7 @@ impl NotVoid {
     pub fn text(&self) -> String {
         let (height, epoch, time) = (self.height, self.epoch, time_of(self.timestamp_ms));
         match self.anchored_at {
-            None => format!("as of height {height} of epoch {epoch}, at {time}"),
+            None => format!("as of height {height} of epoch {epoch} ({time})"),
             Some(at) => format!(
                 "and never will be: the beacon has anchored height {height} of epoch {epoch}, at its own height {at}"
             ),

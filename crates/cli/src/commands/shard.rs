@@ -40,8 +40,9 @@ struct Certified {
     height: u64,
     epoch: u64,
     transactions: u64,
-    /// How far its time lies behind this machine's clock.
-    age_seconds: u64,
+    /// How far its time lies behind this machine's clock. Absent while the chain has no time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    age_seconds: Option<u64>,
 }
 
 /// Messages from one shard to another, by the word of the validators that were asked. Each side is asked at its own height, so that numbers of a busy channel may be apart
@@ -129,7 +130,8 @@ async fn ask_one(shards: &Shards, shard: ShardId, endpoint: &str) -> Result<Answ
             height: header.height.0,
             epoch: header.epoch.0,
             transactions: header.transactions_total,
-            age_seconds: unix_millis().saturating_sub(header.timestamp_ms) / 1_000,
+            age_seconds: (header.timestamp_ms != 0)
+                .then(|| unix_millis().saturating_sub(header.timestamp_ms) / 1_000),
         },
         channels: answer.channels,
     })
@@ -172,18 +174,18 @@ impl Shown {
     fn text(&self) -> String {
         let none = || "-".to_owned();
         let shards = self.shards.iter().map(|shard| {
-            let of = |number: fn(&Certified) -> u64| {
-                let certified = shard.certified.as_ref();
-                certified.map_or_else(none, |certified| output::grouped(number(certified)))
+            let of = |number: fn(&Certified) -> Option<u64>| {
+                let number = shard.certified.as_ref().and_then(number);
+                number.map_or_else(none, output::grouped)
             };
             let trouble = shard.trouble.is_some().then_some("see below");
             let stopped = shard.stopped.then_some(STOPPED);
             let trouble: Vec<&str> = stopped.into_iter().chain(trouble).collect();
             [
                 shard.shard.to_string(),
-                of(|certified| certified.height),
-                of(|certified| certified.epoch),
-                of(|certified| certified.transactions),
+                of(|certified| Some(certified.height)),
+                of(|certified| Some(certified.epoch)),
+                of(|certified| Some(certified.transactions)),
                 of(|certified| certified.age_seconds),
                 trouble.join("; "),
             ]
