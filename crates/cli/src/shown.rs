@@ -3,8 +3,9 @@
 use anyhow::{Context, anyhow, ensure};
 use quorate_light::SIGNATURE_DST;
 use quorate_types::{
-    BlockId, Certificate, ChainId, CommitteeHash, Encode, Epoch, EpochProof, EpochRecordHash,
-    Hash32, Header, HeaderHash, Height, Round, ShardId, Signature, ThresholdKey, ValidatorIndex,
+    BlockId, Certificate, ChainId, CommitteeHash, Decode, Encode, Epoch, EpochProof,
+    EpochRecordHash, Hash32, Header, HeaderHash, Height, Round, ShardId, Signature, ThresholdKey,
+    ValidatorIndex,
 };
 use serde::{Deserialize, Serialize};
 
@@ -80,6 +81,15 @@ impl ShownCertificate {
             header: self.header.to_header()?,
             signature: signature.context("`signature` must be 96 hexadecimal digits")?,
         })
+    }
+
+    /// The beacon's word for the key, if there is one and it is well-formed. It is not verified.
+    pub(crate) fn to_word(&self) -> anyhow::Result<Option<EpochProof>> {
+        let word = |text| {
+            let bytes = hex::decode(text).context("`vouched` must be hexadecimal digits")?;
+            EpochProof::from_bytes(&bytes).context("`vouched` is no word of a beacon")
+        };
+        self.vouched.as_ref().map(word).transpose()
     }
 
     /// Whether what is stated besides the certificate agrees with it. Its signature is not verified.

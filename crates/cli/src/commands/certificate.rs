@@ -9,6 +9,7 @@ use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::{Asking, NotVoid, remind};
 use quorate_console::output;
+use quorate_console::time::time_of;
 use quorate_console::trust::{GIVEN, Trust};
 use quorate_files::{genesis_file, text};
 use quorate_light::TrustedBeacon;
@@ -42,23 +43,19 @@ enum Key<'a> {
 
 impl Key<'_> {
     /// What verifies a header that comes with this word of a beacon, or with none.
-    fn trust(&self, header: &Header, vouched: &[u8]) -> Result<Trust, Failure> {
+    fn trust(&self, header: &Header, word: Option<&EpochProof>) -> Result<Trust, Failure> {
         let (source, shard) = (GIVEN.to_owned(), header.shard);
-        match *self {
-            Self::Group(key) => Trust::new(header.chain, shard, header.epoch, key, source),
-            Self::Genesis(path) => {
+        match (self, word) {
+            (&Self::Group(key), _) => Trust::new(header.chain, shard, header.epoch, key, source),
+            (Self::Genesis(path), _) => {
                 let genesis = genesis_file::read(path).or_fail(Kind::File)?;
                 Trust::from_genesis(&genesis, format!("the genesis file {}", path.display()))
             }
-            Self::Beacon(beacon) if !vouched.is_empty() => {
-                let word =
-                    EpochProof::from_bytes(vouched).context("`vouched` is no word of a beacon");
-                Trust::of_word(beacon.clone(), &word.or_fail(Kind::Unverified)?, source)
-            }
-            Self::Beacon(beacon) if shard == ShardId::BEACON => {
+            (&Self::Beacon(beacon), Some(word)) => Trust::of_word(beacon.clone(), word, source),
+            (&Self::Beacon(beacon), None) if shard == ShardId::BEACON => {
                 Trust::of_beacon(beacon.clone(), source)
             }
-            Self::Beacon(_) => {
+            (Self::Beacon(_), None) => {
                 let error = anyhow!(
                     "the certificate has no word of the beacon for its key, as in a shard's first term, and is not verified: give \
                      --genesis FILE of shard {shard} in place of --beacon-key and --chain"
@@ -136,6 +133,7 @@ async fn show(
                 "shard, epoch",
                 format!("{}, {}", header.shard, header.epoch),
             ),
+            ("time", time_of(header.timestamp_ms)),
             (
                 "leader",
                 format!(
@@ -201,15 +199,15 @@ async fn verify(
         "give the key to trust: --group-key KEY or --genesis FILE, or --beacon-key KEY with --chain ID",
     );
     let key = key.or_fail(Kind::Usage)?;
-    // Whoever names the committee's key needs nobody's word for it.
-    let vouched = shown
-        .vouched
-        .as_ref()
-        .filter(|_| !matches!(key, Key::Group(_)));
-    let vouched = hex::decode(vouched.map_or("", String::as_str))
-        .context("`vouched` must be hexadecimal digits")
-        .or_fail(Kind::File)?;
-    let trust = key.trust(header, &vouched)?;
+    let word = match key {
+        // Whoever names the committee's key needs nobody's word for it.
+        Key::Group(_) => Ok(None),
+        Key::Beacon(_) | Key::Genesis(_) => shown.to_word(),
+    };
+    let word = word.with_context(|| file.display().to_string());
+    let word = word.or_fail(Kind::File)?;
+    let trust = key.trust(header, word.as_ref())?;
+    let vouched = word.as_ref().map(Encode::to_bytes).unwrap_or_default();
     let verified = trust.key.verify_bytes(&certificate.to_bytes(), &vouched);
     let verified = verified.map_err(|error| {
         let (name, source) = (file.display(), &trust.source);
@@ -221,7 +219,7 @@ async fn verify(
         };
         Failure::new(Kind::Unverified, error)
     })?;
-    let whose = trust.whose_key(!vouched.is_empty());
+    let whose = trust.whose_key(word.is_some());
     let mut not_void = None;
     if let Some(asking) = asking {
         // The beacon's genesis verifies certificates of all shards, and the question is about one.

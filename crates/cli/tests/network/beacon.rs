@@ -237,7 +237,7 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert_eq!(status, "400", "{told}");
     assert!(told.contains("the network has no such shard"), "{told}");
 
-    let pin = Pinned::of(&beacon.committee, &one.committee);
+    let pin = Pinned::of(&beacon.committee, &one.committee, 1);
     pin.in_the_first_term();
 
     // The beacon's own chain is proved like any other.

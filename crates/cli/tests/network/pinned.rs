@@ -3,8 +3,10 @@
 use std::path::PathBuf;
 use std::process::Stdio;
 
+use quorate_beacon::{Beacon, CryptoVerifier, Founding};
 use quorate_console::beacon::read_network;
-use quorate_types::{ChainId, ShardId};
+use quorate_files::genesis_file;
+use quorate_types::{Certificate, ChainId, Decode, Encode, EpochProof, ShardId};
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, quorate};
@@ -21,15 +23,16 @@ pub(crate) struct Pinned {
 }
 
 impl Pinned {
-    pub(crate) fn of(beacon: &Committee, shard: &Committee) -> Self {
+    /// `asked` is the validator of either chain that is asked.
+    pub(crate) fn of(beacon: &Committee, shard: &Committee, asked: usize) -> Self {
         let network = read_network(beacon.path("genesis.json").as_ref()).unwrap();
         let first = network.shard(ShardId(1)).unwrap();
         Self {
             network: network.id().to_hex(),
             shards_key: first.group_key.to_hex(),
             key: network.beacon.unwrap().group_key.to_hex(),
-            at_beacon: beacon.public(1),
-            at_shard: shard.public(1),
+            at_beacon: beacon.public(asked),
+            at_shard: shard.public(asked),
             directory: shard.path(""),
         }
     }
@@ -98,12 +101,33 @@ impl Pinned {
         assert!(shown["not_void"]["anchored_at"].is_u64(), "{shown}");
 
         // A good word for the key says nothing of the signature.
-        let read = |file| serde_json::from_slice::<Value>(&std::fs::read(file).unwrap()).unwrap();
         let mut forged = read(&certificate);
         let first = self.path("pinned-first.json");
         forged["signature"] = read(&first)["signature"].take();
         std::fs::write(&certificate, forged.to_string()).unwrap();
         self.refuses(&verify, 5, "does not verify");
+
+        let word = forged["vouched"].as_str().unwrap().to_owned();
+        for (damaged, says) in [(&word[2..], "no word of a beacon"), ("?", "hexadecimal")] {
+            forged["vouched"] = damaged.into();
+            std::fs::write(&certificate, forged.to_string()).unwrap();
+            self.refuses(&verify, 3, says);
+        }
+    }
+
+    /// A certificate of the shard's first committee is void, though the beacon has vouched for its key.
+    pub(crate) async fn after_a_loss(&self, beacon: &Committee, void: &str) {
+        let genesis = genesis_file::read(&beacon.path("genesis.json")).unwrap();
+        let founded = Beacon::new(Founding::of(&genesis).unwrap(), &CryptoVerifier).unwrap();
+        let first = Certificate::from_bytes(&beacon.certificates(0, 1).await[&1]).unwrap();
+        let word = EpochProof::new(founded.record(), &first, ShardId(1)).unwrap();
+        let mut vouched = read(void);
+        vouched["vouched"] = hex::encode(word.to_bytes()).into();
+        let file = self.path("pinned-void.json");
+        std::fs::write(&file, vouched.to_string()).unwrap();
+        let verify = ["certificate", "verify", &file];
+        assert_eq!(self.shown(&verify)["shard"], 1);
+        self.refuses(&[&verify[..], &["--losses"]].concat(), 23, "is void");
     }
 
     /// Those who have pinned another key, or another network.
@@ -151,4 +175,8 @@ impl Pinned {
         let (_, story) = self.run(command, code);
         assert!(story.contains(says), "{command:?}: {story}");
     }
+}
+
+fn read(file: &str) -> Value {
+    serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap()
 }

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::committee::{Committee, finished, quorate, telling};
 use crate::invented::certificates;
+use crate::pinned::Pinned;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the_price_and_one_of_its_own()
@@ -47,6 +48,11 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     market.run(0);
     market.reach(&[0], 1).await;
     what_is_void_is_told_apart(&market, &unheard);
+    let mut beacon = Committee::at(net.join("beacon"));
+    beacon.run(0);
+    beacon.reach(&[0], 1).await;
+    let pinned = Pinned::of(&beacon, &market, 0);
+    pinned.after_a_loss(&beacon, &unheard).await;
     // The committee has another key by now.
     assert!(explorer.network().contains(r#""pin":{"network""#));
 }
