@@ -16,8 +16,7 @@ const BESIDES: &str = "warn";
 
 /// Starts the log. A word that is no level silences nothing: it is told, and the default logged.
 pub(crate) fn start(log: &Log) -> anyhow::Result<()> {
-    let Levels { filter, unknown } = Levels::read(&log.level);
-    let filter = with_journeys(filter.parse()?);
+    let filter = with_journeys(Levels::read(&log.level).filter.parse()?);
     let lines = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         // Otherwise a line that cannot be written is told with `eprintln!`, which panics: on a full disk that takes a thread with it.
@@ -27,12 +26,17 @@ pub(crate) fn start(log: &Log) -> anyhow::Result<()> {
         LogFormat::Text => lines.with_ansi(false).finish().with(filter).init(),
         LogFormat::Json => lines.json().finish().with(filter).init(),
     }
-    for word in unknown {
-        warn!(
-            "log level {word:?} is neither error, warn, info, debug, trace or off nor a module of this program: logging {DEFAULT}"
-        );
-    }
+    slips(&log.level).for_each(|slip| warn!("{slip}"));
     Ok(())
+}
+
+/// What is told of each word that is no level.
+pub(crate) fn slips(level: &str) -> impl Iterator<Item = String> {
+    Levels::read(level).unknown.into_iter().map(|word| {
+        format!(
+            "log level {word:?} is neither error, warn, info, debug, trace or off nor a module of this program: logging {DEFAULT}"
+        )
+    })
 }
 
 /// Events at `trace` are left out of the program: HTTP/2 has many. Journeys are told at `debug`, to those who ask for `trace`.

@@ -215,7 +215,7 @@ pub enum ConfigError {
         address: SocketAddr,
     },
     /// A number is out of its range.
-    #[error("{}: {key} is {found}, it must be between {least} and {most}", path.display())]
+    #[error("{}: {key} is {found}, it must be {}", path.display(), range_of(*least, *most))]
     Range {
         /// The file.
         path: PathBuf,
@@ -244,6 +244,13 @@ pub enum ConfigError {
         /// Its number.
         shard: u32,
     },
+}
+
+fn range_of(least: u64, most: u64) -> String {
+    match most {
+        u64::MAX => format!("at least {least}"),
+        _ => format!("between {least} and {most}"),
+    }
 }
 
 /// Most that the pool may hold, in bytes: a validator should not die of its clients.

@@ -111,6 +111,19 @@ impl Tables {
         Self::attach(Unchanged::new(storage)?, options)
     }
 
+    /// As [`Tables::open_unchanged`], without a lock. So it keeps no writer away, and may find damage that is none while one is there.
+    ///
+    /// # Errors
+    /// As [`Tables::open_unchanged`], but for [`TablesError::AlreadyOpen`].
+    pub fn open_unlocked(
+        path: impl AsRef<Path>,
+        options: &TablesOptions,
+    ) -> Result<Self, TablesError> {
+        let (directory, name) = place_of(path.as_ref())?;
+        let file = OsDisk::open_unchanged(directory)?.open(name)?;
+        Self::attach(Unchanged::new(DiskBackend::new(file))?, options)
+    }
+
     /// Opens the tables in a file of any disk, or creates them. There is no lock.
     ///
     /// # Errors

@@ -4,6 +4,7 @@ mod draft;
 mod join;
 pub(crate) mod new;
 mod show;
+pub(crate) mod slips;
 
 use quorate_console::failure::Failure;
 use quorate_console::output;

@@ -8,6 +8,7 @@ mod listeners;
 mod machine;
 mod peers;
 mod shards;
+mod store;
 
 use std::time::{Duration, SystemTime};
 
@@ -19,6 +20,7 @@ use quorate_node::{complete_peers, share, turned_at};
 use serde::Serialize;
 
 use self::finding::{Finding, Verdict};
+use super::config::slips::slips;
 use crate::args::DoctorArgs;
 
 /// How long validators may take from one term to the next.
@@ -64,10 +66,12 @@ async fn look(mut config: Config) -> Report {
     let mut found = Vec::new();
     let known = files::look(&config, &mut found);
     found.extend(not_gone);
+    found.extend(slips(&config).map(|slip| Finding::warn("config", slip)));
     if let Some((_, committee)) = &known.chain {
         complete_peers(&mut config, committee);
     }
     let process = listeners::look(&config, &known, &mut found).await;
+    found.extend(store::look(&config, &known));
     peers::look(&config, &known, process, &mut found).await;
     enrolling::look(&config, &known, &mut found).await;
     shards::look(&config, &known, &mut found).await;

@@ -9,6 +9,7 @@ use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_node::share;
 use quorate_node::{Node, NodeError, Ports, StartOptions};
+use quorate_store::tables::TablesError;
 use quorate_types::{Epoch, Round};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
@@ -19,7 +20,6 @@ use crate::identity_lock::IdentityLock;
 use crate::log;
 use crate::supervisor::Supervisor;
 
-const NO_SHARE: &str = "this validator has no share (a newcomer waits for one with --stand-by; a member that has lost its own, with --lost-disk)";
 const OTHER_SHARE: &str = "After a turn by hand, name the new share as next_share_keystore. `quorate doctor` says whose share this is";
 const BY_OPERATOR: &str = "the operator asked for it";
 
@@ -132,7 +132,12 @@ fn with_shares(secrets: Secrets, config: &Config, waits: bool) -> Result<Secrets
         }),
         (true, false) => {
             let opened = secrets.open_shares(config, None);
-            opened.context(NO_SHARE).or_fail(Kind::File)
+            let story = format!(
+                "this validator has no share, nor has its data directory {}: see that `data_dir` is right. A newcomer waits for one with \
+                 --stand-by; a member that has lost its own, with --lost-disk",
+                config.data_dir.display()
+            );
+            opened.context(story).or_fail(Kind::File)
         }
     }
 }
@@ -205,10 +210,11 @@ async fn run_once(
         let data_dir = config.data_dir.display();
         let story = format!("the validator with its data in {data_dir} cannot start");
         let lacks = matches!(error, NodeError::Keys(_)) && share::lacks(config);
+        let advice = lacks.then_some(OTHER_SHARE).or(if_damaged(&error));
         let failure = Failure::new(kind, anyhow!(error).context(story));
-        match lacks {
-            true => failure.advise(OTHER_SHARE.to_owned()),
-            false => failure,
+        match advice {
+            Some(advice) => failure.advise(advice.to_owned()),
+            None => failure,
         }
     })?;
     let addresses = node.addresses();
@@ -252,6 +258,18 @@ async fn run_once(
                 error => End::Failed(error),
             })
         }
+    }
+}
+
+/// What to do about damaged tables, if that is the trouble.
+pub(crate) const fn if_damaged(error: &NodeError) -> Option<&'static str> {
+    use TablesError::{Corrupt, Damaged, NotTables};
+    match error {
+        NodeError::Tables(Corrupt | Damaged { .. } | NotTables) => Some(
+            "Move log, tables.redb and store-id out of the data directory, and start once with --lost-disk. Leave the rest: the only \
+             share may be there",
+        ),
+        _ => None,
     }
 }
 

@@ -123,6 +123,8 @@ async fn a_directory_is_checked_written_out_and_read_in() {
     let (code, _, story) = db(&["import", "--config", &config, &file]);
     assert_eq!(code, Some(3), "{story}");
     std::fs::remove_dir_all(committee.path("validator-3/data")).unwrap();
+    // An empty folder is no store.
+    std::fs::create_dir_all(committee.path("validator-3/data/log")).unwrap();
     let (code, _, story) = db(&["import", "--config", &config, &file]);
     assert_eq!(code, Some(0), "{story}");
     require_imported(&config, &file);

@@ -196,6 +196,42 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
     let paused = doctor(&committee, |_| {});
     kill(pid, Signal::SIGCONT).unwrap();
     paused.names("fail", "is paused, or hangs");
+
+    committee.kill(0);
+    what_keeps_a_store_from_opening_is_named(&committee);
+}
+
+/// Of a validator that has run, and was killed.
+fn what_keeps_a_store_from_opening_is_named(committee: &Committee) {
+    let (data, config) = (committee.path("validator-0/data"), committee.config(0));
+    let start = |more: &[&str]| {
+        let output = finished(&[&["run", "--config", config.to_str().unwrap()], more].concat());
+        assert_eq!(output.status.code(), Some(9), "{output:?}");
+        String::from_utf8(output.stderr).unwrap()
+    };
+    let tables = std::fs::read(data.join("tables.redb")).unwrap();
+    doctor(committee, |_| {}).names("ok", "it opens");
+    let is_same = std::fs::read(data.join("tables.redb")).unwrap() == tables;
+    assert!(is_same, "nothing is changed");
+
+    for (name, says) in [
+        ("store-id", "the store's identity is missing"),
+        ("log", "the log of this validator is gone"),
+    ] {
+        let (there, away) = (data.join(name), data.join("away"));
+        std::fs::rename(&there, &away).unwrap();
+        doctor(committee, |_| {}).names("fail", says);
+        let story = start(&["--lost-disk"]);
+        assert!(story.contains(says), "{story}");
+        assert!(!there.exists(), "{name} can be put back");
+        std::fs::rename(away, there).unwrap();
+    }
+
+    std::fs::write(data.join("tables.redb"), &tables[..50_000]).unwrap();
+    let advice = "Move log, tables.redb and store-id out";
+    doctor(committee, |_| {}).names("fail", advice);
+    let story = start(&[]);
+    assert!(story.contains(advice), "{story}");
 }
 
 #[test]

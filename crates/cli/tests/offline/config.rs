@@ -1,6 +1,7 @@
 //! `config join`: what a newcomer gets, and what is refused.
 
-use quorate_files::config::Config;
+use quorate_files::config::{Config, Peer};
+use quorate_types::IdentityKey;
 
 use crate::{Desk, Ran};
 
@@ -121,5 +122,30 @@ fn a_newcomer_to_a_network_names_its_shard_and_the_beacon() {
             "{}",
             doctor.out
         );
+    }
+    assert!(!doctor.out.contains("warn  config"), "{}", doctor.out);
+    slips_are_warned_of(&desk, config);
+}
+
+fn slips_are_warned_of(desk: &Desk, mut config: Config) {
+    let show = ["config", "show", "--config", "eve/validator.toml"];
+    assert_eq!(desk.run(&show).err, "");
+    config.log.level = "inof".into();
+    config.enrol_at = Some("127.0.0.1:1".into());
+    config.peers = vec![Peer {
+        identity: IdentityKey([7; 32]),
+        address: "http://127.0.0.1:3".into(),
+    }];
+    desk.write("eve/validator.toml", &config.to_toml(), 0o644);
+    let shown = desk.run(&show);
+    assert_eq!(shown.code, Some(0), "{}", shown.err);
+    let doctor = desk.run(&["doctor", "--config", "eve/validator.toml"]);
+    for slip in [
+        r#"log level "inof""#,
+        r#"`enrol_at` is "127.0.0.1:1": expected http://"#,
+        r#"write "127.0.0.1:3""#,
+    ] {
+        assert!(shown.err.contains(slip), "{slip}: {}", shown.err);
+        assert!(doctor.out.contains(slip), "{slip}: {}", doctor.out);
     }
 }

@@ -98,9 +98,9 @@ pub const KEYS: &[Key] = &[
     ),
     key(
         "pacing.rest_interval_ms",
-        "where nothing counts heights either (a market, a beacon, a change of the committee, or `refresh_heights`), blocks are made \
-         when the newest commit is so old, or a round of randomness is due; 0 goes on at the idle interval. The same at all \
-         members, or it saves nothing",
+        "an idle chain makes blocks only when its newest commit is so old, or a round of randomness is due; 0 goes on at the idle \
+         interval. So do markets, beacons, and chains with `refresh_heights` or a change of the committee under way: they count \
+         heights. The same at all members, or it saves nothing",
     ),
     key(
         "sync.behind_heights",

@@ -285,6 +285,14 @@ impl From<LedgerError> for Fault {
 }
 
 impl Directory<'_> {
+    /// Whether there is a store, if a validator could open what is there. It takes no lock and reads little: [`verify`] reads all.
+    ///
+    /// # Errors
+    /// What would refuse a start. While a validator uses the directory that says nothing.
+    pub fn try_opening(&self) -> Result<bool, NodeError> {
+        super::store::try_opening(self.path, self.owner())
+    }
+
     fn owner(&self) -> Owner<'_> {
         Owner {
             genesis: self.genesis,

@@ -69,35 +69,34 @@ pub(crate) fn open(
         error,
     };
     create_directory(directory).map_err(|error| unusable(error.into()))?;
-    let log_directory = directory.join(LOG_DIRECTORY);
-    let disks = match disks {
-        Some(disks) => disks,
-        None => Disks {
-            log: AnyDisk::Os(OsDisk::open(&log_directory).map_err(unusable)?),
-            tables: None,
-        },
+    let (log, tables) = disks.map_or((None, None), |disks| (Some(disks.log), disks.tables));
+    let no_log = match &log {
+        Some(disk) => disk.list().map_err(unusable)?.is_empty(),
+        None => lacks_log(directory)?,
     };
-    let no_log = disks.log.list().map_err(unusable)?.is_empty();
     // The tables are opened first: their lock keeps a second process off the log too.
     let room = Arc::clone(room);
     let mut options = tables_options(directory, owner, no_log)?;
     options.patience = Patience::new(move |write| room.write(write));
     let id = options.store_id;
-    let tables = match &disks.tables {
+    let tables = match &tables {
         Some(disk) => Tables::open_on(disk, TABLES_FILE, &options)?,
         None => Tables::open(directory.join(TABLES_FILE), &options)?,
     };
-    let log_created = had_log(&tables)?;
-    if no_log && log_created {
-        return Err(NodeError::LogMissing {
-            path: log_directory,
-        });
+    if no_log {
+        require_had_no_log(directory, &tables)?;
     }
+    let log_created = had_log(&tables)?;
+    // Only now: a start that is refused leaves no folder in the way of whoever restores the log.
+    let log = match log {
+        Some(disk) => disk,
+        None => AnyDisk::Os(OsDisk::open(directory.join(LOG_DIRECTORY)).map_err(unusable)?),
+    };
     let mut options = WalOptions::new(id);
     options.segment_bytes = segment_bytes;
     let mut segments = Segments::default();
     let mut end = None;
-    let (wal, recovered) = Wal::open(disks.log, options, |record| {
+    let (wal, recovered) = Wal::open(log, options, |record| {
         end = Some(record.position);
         if let Some(round) = Logged::block_round(record.kind, record.payload) {
             segments.note(record.position, round);
@@ -135,6 +134,45 @@ pub(crate) fn open(
     })
 }
 
+/// Whether [`open`] gets as far as reading the log, and whether there is a store at all. Nothing is changed, and no lock is taken.
+pub(crate) fn try_opening(directory: &Path, owner: Owner<'_>) -> Result<bool, NodeError> {
+    let (no_log, path) = (lacks_log(directory)?, directory.join(TABLES_FILE));
+    let no_tables = !path.exists();
+    if no_log && no_tables {
+        return Ok(false);
+    }
+    let options = tables_options(directory, owner, false)?;
+    if !no_tables {
+        let tables = Tables::open_unlocked(path, &options)?;
+        if no_log {
+            require_had_no_log(directory, &tables)?;
+        }
+    }
+    Ok(true)
+}
+
+/// Whether the folder of the log is missing, or empty.
+pub(super) fn lacks_log(directory: &Path) -> Result<bool, NodeError> {
+    let log = OsDisk::open_unchanged(directory.join(LOG_DIRECTORY));
+    match log.and_then(|log| log.list()) {
+        Ok(files) => Ok(files.is_empty()),
+        Err(DiskError::NotFound) => Ok(true),
+        Err(error) => Err(NodeError::DataDirectory {
+            path: directory.to_owned(),
+            error,
+        }),
+    }
+}
+
+/// Refuses tables whose log is gone.
+pub(super) fn require_had_no_log(directory: &Path, tables: &Tables) -> Result<(), NodeError> {
+    if had_log(tables)? {
+        let path = directory.join(LOG_DIRECTORY);
+        return Err(NodeError::LogMissing { path });
+    }
+    Ok(())
+}
+
 /// Creates tables alone, in a directory of their own.
 pub(crate) fn create_tables(directory: &Path, owner: Owner<'_>) -> Result<Tables, NodeError> {
     let options = tables_options(directory, owner, true)?;
@@ -170,7 +208,7 @@ fn tables_options(
 }
 
 /// Whether these tables ever had a log beside them.
-pub(crate) fn had_log(tables: &Tables) -> Result<bool, NodeError> {
+fn had_log(tables: &Tables) -> Result<bool, NodeError> {
     Ok(tables.get(STORE, LOG_CREATED)?.is_some())
 }
 

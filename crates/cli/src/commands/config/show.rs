@@ -5,11 +5,13 @@ use std::path::Path;
 
 use anyhow::Context;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::output;
+use quorate_console::{output, tell};
 use quorate_files::config::{Config, KEYS, Peer, ShardEndpoints, values_of};
 use quorate_files::read_text;
 use serde::Serialize;
 use toml::Value;
+
+use super::slips::slips;
 
 /// What a validator goes by.
 #[derive(Serialize)]
@@ -29,6 +31,7 @@ impl ShownConfig {
         let config = Config::read(file).or_fail(Kind::File)?;
         let text = read_text(file).context("cannot read it again");
         let given = values_of(&text.or_fail(Kind::File)?).or_fail(Kind::File)?;
+        slips(&config).for_each(|slip| tell!("warning: {slip}"));
         let mut values = config.values();
         let names = KEYS.iter().map(|key| key.name);
         Ok(Self {

@@ -47,7 +47,10 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
     }
     let awaits_share = awaits_share(config, &known);
     if awaits_share {
-        let says = "there is none: a newcomer enrols for one with --stand-by, a member that has lost its own with --lost-disk";
+        let says = format!(
+            "there is none, nor in the data directory {}: a newcomer enrols for one with --stand-by, a member that has lost its own with --lost-disk",
+            config.data_dir.display()
+        );
         found.push(Finding::warn("share", says));
     }
     let has_left = !awaits_share && share::has_left(config);

@@ -15,7 +15,7 @@ use tempfile::TempPath;
 use super::super::archive::history::put_completed;
 use super::super::archive::stored::{put_below, put_certificate};
 use super::super::error::NodeError;
-use super::super::store::{self, IDENTITY_FILE, LOG_DIRECTORY, TABLES_FILE};
+use super::super::store::{self, IDENTITY_FILE, TABLES_FILE};
 use super::format::{CERTIFICATE_BYTES, FileSummary, HEAD_BYTES, MAGIC, MAGIC_VOUCHED, after};
 use super::{
     Chain, DatabaseError, Directory, Fault, Progress, WORDS_BYTES_MAX, Words, in_use,
@@ -97,8 +97,8 @@ pub fn import(
             path: path.to_owned(),
         });
     }
-    let names = [IDENTITY_FILE, TABLES_FILE, LOG_DIRECTORY];
-    if names.iter().any(|name| path.join(name).exists()) {
+    let names = [IDENTITY_FILE, TABLES_FILE];
+    if names.iter().any(|name| path.join(name).exists()) || !store::lacks_log(path)? {
         return Err(DatabaseError::NotEmpty {
             path: path.to_owned(),
         });

@@ -46,13 +46,14 @@ pub fn prune(
     directory.require_data()?;
     let log_directory = directory.path.join(store::LOG_DIRECTORY);
     let tables_file = directory.path.join(store::TABLES_FILE);
-    if !log_directory.exists() {
+    // Opening the store would begin a log, and a start would take it for the one that is lost.
+    if store::lacks_log(directory.path)? {
+        directory.try_opening()?;
         let path = log_directory;
         return Err(DatabaseError::NoLog { path });
     }
     let before = (bytes_in(&log_directory)?, bytes_of(&tables_file)?);
     if before.0 == 0 {
-        // Opening the store would begin a log, and a start would take it for the one that is lost.
         let path = log_directory;
         return Err(NodeError::LogMissing { path }.into());
     }

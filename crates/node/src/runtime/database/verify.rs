@@ -154,12 +154,9 @@ fn log(
     progress: Progress<'_>,
 ) -> Result<Option<ReadLog>, Fault> {
     let path = directory.path.join(store::LOG_DIRECTORY);
-    let is_empty = |mut files: std::fs::ReadDir| files.next().is_none();
-    if !path.is_dir() || path.read_dir().is_ok_and(is_empty) {
-        return match store::had_log(tables)? {
-            true => Err(NodeError::LogMissing { path }.into()),
-            false => Ok(None),
-        };
+    if store::lacks_log(directory.path)? {
+        store::require_had_no_log(directory.path, tables)?;
+        return Ok(None);
     }
     let disk = OsDisk::open_unchanged(path).map_err(WalError::from)?;
     let mut records = 0;
