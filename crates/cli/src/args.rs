@@ -88,7 +88,7 @@ Exit codes:
  14  sim: a committee did not go on after everything healed
  15  sim: a promise was broken
  16  sim: one seed gave two outcomes
- 17  db: a validator runs on the data directory; keys passphrase, run: the other has the identity
+ 17  db, venue: another process runs on the data directory; keys passphrase, run: the other has the identity
  18  money was made or lost, or an atomic transaction was half done
  19  a transaction was handed in, and what became of it is not known: it may still happen
  20  status --ready: the validator is not ready; doctor: something must be put right

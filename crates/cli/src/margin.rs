@@ -8,14 +8,14 @@ mod situation;
 
 use std::path::Path;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::output;
+use quorate_console::{output, tell};
 use quorate_files::read_text;
 use quorate_settlement::Body;
 use quorate_types::FeedId;
 
-use crate::args::{MarginCommand, MarginExplainArgs, MarginSubject, SigningArgs};
+use crate::args::{MarginCommand, MarginExplainArgs, MarginSubject};
 use crate::commands::market::Market;
 use crate::commands::transaction;
 
@@ -23,80 +23,69 @@ use file::File;
 use shown::Facts;
 use situation::Situation;
 
+/// The factor that leaves a volatility as it is.
+const UNCHANGED: u32 = 10_000;
+
 pub(crate) async fn run(command: MarginCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
-    match command {
-        MarginCommand::Explain(args) => explain(&args, endpoint, json).await,
+    let (body, from_key, signing) = match command {
+        MarginCommand::Explain(args) => return explain(&args, endpoint, json).await,
         MarginCommand::Post(args) => {
             let (asset, amount) = (args.asset, args.amount);
-            let body = Body::Post { asset, amount };
-            Box::pin(carry_out(
-                body,
-                &args.from_key,
-                &args.signing,
-                endpoint,
-                json,
-            ))
-            .await
+            (Body::Post { asset, amount }, args.from_key, args.signing)
         }
         MarginCommand::Release(args) => {
             let (asset, amount) = (args.asset, args.amount);
-            let body = Body::Release { asset, amount };
-            Box::pin(carry_out(
-                body,
-                &args.from_key,
-                &args.signing,
-                endpoint,
-                json,
-            ))
-            .await
+            (Body::Release { asset, amount }, args.from_key, args.signing)
         }
         MarginCommand::Grant { amount, line } => {
-            let (venue, feed) = (line.venue, FeedId(line.feed));
             let body = Body::GrantBudget {
-                venue,
-                feed,
+                venue: line.client.venue,
+                feed: FeedId(line.feed),
                 amount,
             };
-            Box::pin(carry_out(
-                body,
-                &line.from_key,
-                &line.signing,
-                endpoint,
-                json,
-            ))
-            .await
+            (body, line.client.from_key, line.client.signing)
         }
         MarginCommand::Revoke(line) => {
-            let (venue, feed) = (line.venue, FeedId(line.feed));
+            let (venue, feed) = (line.client.venue, FeedId(line.feed));
             let body = Body::RevokeBudget { venue, feed };
-            Box::pin(carry_out(
-                body,
-                &line.from_key,
-                &line.signing,
-                endpoint,
-                json,
-            ))
-            .await
+            (body, line.client.from_key, line.client.signing)
         }
-    }
-}
-
-async fn carry_out(
-    body: Body,
-    from_key: &Path,
-    signing: &SigningArgs,
-    endpoint: &str,
-    json: bool,
-) -> Result<(), Failure> {
+        MarginCommand::Cancel {
+            below_nonce,
+            client,
+        } => {
+            let venue = client.venue;
+            let body = Body::CancelOrders { venue, below_nonce };
+            (body, client.from_key, client.signing)
+        }
+    };
+    let is_revoked = matches!(body, Body::RevokeBudget { .. });
     let market = Market::look(endpoint, &signing.trust).await?;
-    let shown = market.carry_out(body, from_key, signing).await?;
-    transaction::print(&shown, json)
+    let shown = Box::pin(market.carry_out(body, &from_key, &signing)).await?;
+    transaction::print(&shown, json)?;
+    if is_revoked {
+        tell!(
+            "note: this cancels no order. Once the line has ended, the venue can fill those that have not expired against all your \
+             margin: `quorate margin cancel` rules that out"
+        );
+    }
+    Ok(())
 }
 
 async fn explain(args: &MarginExplainArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let (facts, picture) = match &args.subject {
         MarginSubject::Account(account) => remote::ask(account, endpoint).await?,
-        MarginSubject::File(file) => from_file(file)?,
+        MarginSubject::File(file) => {
+            let place = |path: &Path| path.canonicalize().ok();
+            if place(file).is_some() && place(file) == args.svg.as_deref().and_then(place) {
+                let error = anyhow!(
+                    "--svg would write over {}: name another file",
+                    file.display()
+                );
+                return Err(Failure::new(Kind::Usage, error));
+            }
+            from_file(file)?
+        }
     };
     if let Some(path) = &args.svg {
         output::write(path, picture.as_bytes())?;
@@ -117,6 +106,15 @@ fn from_file(path: &Path) -> Result<(Facts, String), Failure> {
     let situation = Situation::new(&file)
         .with_context(|| format!("{name} makes no sense"))
         .or_fail(Kind::File)?;
+    for feed in &file.feed {
+        if !feed.volatility_factors.contains(&UNCHANGED) {
+            tell!(
+                "warning: no scenario of {} has the volatility as it is, so the verdict may be too good: volatility_factors are in \
+                 1e-4, and one should be {UNCHANGED}",
+                feed.name
+            );
+        }
+    }
     let figures = plot::figures(&situation)?;
     let of = &situation.explanation;
     let picture = plot::svg(of.robust, of.surplus, &figures);

@@ -30,19 +30,34 @@ pub(crate) enum MarginCommand {
     },
     /// Takes a venue's line of credit back. It serves on for the market's `unbonding_rounds`, so that what was matched arrives.
     Revoke(Box<MarginLineArgs>),
+    /// Cancels orders on the market itself, for whoever does not trust the venue to. They can be filled for the market's
+    /// `unbonding_rounds` still, so that what was matched arrives.
+    Cancel {
+        /// Orders with lower nonces are cancelled for good, also those that are not signed yet.
+        #[arg(long, value_name = "NONCE")]
+        below_nonce: u64,
+        #[command(flatten)]
+        client: Box<MarginClientArgs>,
+    },
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct MarginLineArgs {
+    /// The feed whose instruments are traded.
+    #[arg(long, default_value_t = 1)]
+    pub(crate) feed: u32,
+    #[command(flatten)]
+    pub(crate) client: MarginClientArgs,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct MarginClientArgs {
     /// Key store of the account's owner.
     #[arg(long, value_name = "KEYSTORE")]
     pub(crate) from_key: PathBuf,
     /// The venue's account: 64 hexadecimal digits.
     #[arg(long, value_name = "ACCOUNT", value_parser = account_id)]
     pub(crate) venue: AccountId,
-    /// The feed whose instruments are traded.
-    #[arg(long, default_value_t = 1)]
-    pub(crate) feed: u32,
     #[command(flatten)]
     pub(crate) signing: SigningArgs,
 }

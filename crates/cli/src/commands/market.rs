@@ -106,6 +106,7 @@ impl Market {
         let account = async |id| self.entry::<Account>(&EntryKey::Account(id)).await;
         let (other, feed) = match *body {
             Body::Transfer { to, .. } => (Some(to), None),
+            Body::CancelOrders { venue, .. } => (Some(venue), None),
             Body::GrantBudget { venue, feed, .. } | Body::RevokeBudget { venue, feed } => {
                 (Some(venue), Some(feed))
             }

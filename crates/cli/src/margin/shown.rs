@@ -120,17 +120,20 @@ impl Facts {
             }
         }
         text.push('\n');
-        text += &output::list([
+        let mut sums = vec![
             ("R, initial, pending at its worst", self.robust.clone()),
             ("M, initial, nothing pending", self.surplus.clone()),
             ("U, maintenance, certified credits", self.upper.clone()),
             ("cash, with futures' entries", self.cash.clone()),
             ("pending cash beside the feeds", self.loose.clone()),
             ("add-ons", self.add_on.clone()),
-        ]);
-        if let Some(lines) = &self.lines {
-            text += &output::list([("lines of credit granted", lines.clone())]);
-        }
+        ];
+        sums.extend(
+            self.lines
+                .clone()
+                .map(|it| ("what lines of credit take from R", it)),
+        );
+        text += &output::list(sums);
         for feed in &self.feeds {
             feed.describe(&mut text);
         }

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use anyhow::{Context, anyhow, bail};
 use quorate_console::decimal;
 use quorate_margin::{
-    AddOn, Change, Contract, Curve, Explanation, Grid, Lane, Market, PRICE_LIMIT, Portfolio, REACH,
-    RiskArray, Row, SLICE_MS, ScenarioTable, Svi, SviParameters, Terms, VOLATILITIES, Window,
-    check_price, check_quantity, explain, floor_atoms, mark, risk_array, value_numerator,
+    AddOn, ArrayError, Change, Contract, Curve, Explanation, Grid, Lane, Market, PRICE_LIMIT,
+    Portfolio, REACH, RiskArray, Row, SLICE_MS, ScenarioTable, Svi, SviParameters, Terms,
+    VOLATILITIES, Window, check_price, check_quantity, explain, floor_atoms, mark, risk_array,
+    value_numerator,
 };
 use quorate_types::{FeedId, InstrumentId};
 
@@ -136,10 +137,17 @@ impl Instrument {
             u64::try_from(atoms).map_err(|_| anyhow!("{name} {quote} is out of range"))
         };
         let Feed { market, grid, .. } = &feeds[feed];
+        let mark =
+            mark(market, contract).map_err(|error| match (error, file.expires_in_hours) {
+                (ArrayError::NoCurve { .. }, Some(hours)) => {
+                    anyhow!("no curve of {} has expires_in_hours = {hours}", file.feed)
+                }
+                (error, _) => error.into(),
+            })?;
         Ok(Self {
             name: file.name.clone(),
             feed,
-            mark: mark(market, contract)?,
+            mark,
             contract,
             array: risk_array(*grid, market, contract)?,
             add_on: AddOn {
@@ -230,7 +238,10 @@ fn portfolio(file: &file::Account, instruments: &[Instrument]) -> anyhow::Result
         let lots = lots(&position.instrument, position.lots)?;
         let is_option = instrument.contract.terms().option().is_some();
         match &position.entry {
-            Some(_) if is_option => bail!("{}: an option's premium is paid", position.instrument),
+            Some(_) if is_option => bail!(
+                "{}: an option's premium is paid, and in `cash`: leave `entry` out",
+                position.instrument
+            ),
             None if !is_option => bail!("{}: entry is missing", position.instrument),
             // The row of a future is its whole value, so what it was entered at stands in cash.
             Some(entry) => {

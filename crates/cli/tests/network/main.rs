@@ -23,6 +23,7 @@ mod invented;
 mod kill;
 mod layout;
 mod liar;
+mod margin;
 mod market;
 mod newcomer;
 mod operator;

@@ -91,6 +91,27 @@ fn a_picture_replaces_an_older_one_and_no_key() {
 }
 
 #[test]
+fn factors_in_another_unit_are_warned_of_and_the_file_is_not_drawn_over() {
+    let desk = Desk::new();
+    assert_eq!(explain(&desk, "holds", &[]).err, "");
+    let percent = "volatility_factors = [70, 100, 150]";
+    let text = docs("examples/margin/holds.toml").replacen("band_bp = 300", percent, 1);
+    let file = desk.write("percent.toml", &text, 0o644);
+    let ran = desk.run(&["margin", "explain", "percent.toml"]);
+    assert_eq!(ran.code, Some(0), "{}", ran.err);
+    assert!(ran.err.contains("may be too good"), "{}", ran.err);
+    desk.run(&[
+        "margin",
+        "explain",
+        "percent.toml",
+        "--svg",
+        "./percent.toml",
+    ])
+    .fails(2, &["would write over"]);
+    assert_eq!(std::fs::read_to_string(file).unwrap(), text);
+}
+
+#[test]
 fn files_that_make_no_sense_are_refused_with_what_is_wrong() {
     let desk = Desk::new();
     let good = docs("examples/margin/holds.toml");
@@ -142,6 +163,11 @@ fn files_that_make_no_sense_are_refused_with_what_is_wrong() {
             "no instrument \"BTC-PERP\"",
         ),
         ("band_bp = 300", "band = 300", "unknown field"),
+        (
+            "expires_in_hours = 720",
+            "expires_in_hours = 700",
+            "no curve of ETH has expires_in_hours = 720",
+        ),
     ] {
         assert!(good.contains(change));
         desk.write("bad.toml", &good.replacen(change, to, 1), 0o644);

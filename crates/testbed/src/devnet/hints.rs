@@ -1,10 +1,11 @@
 //! Lines that people copy into another terminal to use a devnet.
 
+use std::path::Path;
 use std::time::Duration;
 
 use quorate_console::failure::Failure;
 use quorate_console::shell::quoted;
-use quorate_types::Execution;
+use quorate_types::{AccountId, Execution};
 
 use crate::layout::Network;
 use crate::process::Committee;
@@ -56,6 +57,15 @@ fn payment(network: &Network) -> String {
         quoted(network.directory.join("accounts/0.json")),
         quoted(network.directory.join("passphrase")),
         network.account(1)
+    )
+}
+
+/// What the spare key of a market with a venue can try, each on an indented line: it has collateral, and has granted a line.
+pub(super) fn at_venue(network: &Network, key: &Path, [own, venue]: [AccountId; 2]) -> String {
+    format!(
+        "  quorate margin explain {own}\n  quorate margin grant --from-key {} --passphrase-file {} --venue {venue} --amount 1000000",
+        quoted(key),
+        quoted(network.directory.join("passphrase")),
     )
 }
 

@@ -20,7 +20,7 @@ use quorate_console::tell;
 use quorate_console::trust::Trust;
 use quorate_crypto::IdentitySecret;
 use quorate_node::random;
-use quorate_settlement::synthetic::Span;
+use quorate_settlement::synthetic::{QUOTE, Span};
 use quorate_types::{AccountId, Execution, RulesNumber, ShardId};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -150,6 +150,12 @@ async fn attend(
     let mut taken = network.listeners();
     taken.extend(outage.iter().flat_map(|outage| outage.listeners()));
     let mut house = House::open(network, &owner, &guest, &taken)?;
+    let accounts = [&guest, &owner].map(|key| AccountId::derive(&key.public(), 0));
+    notes.keep(&format!(
+        "the venue is at {}, and quotes in asset {QUOTE}. A spare key has collateral and a line there:\n{}",
+        house.url,
+        hints::at_venue(network, &house.guest, accounts)
+    ));
     let (stop, stopped) = watch::channel(false);
     let (certified, heard) = watch::channel(0);
     let mut trading = JoinSet::new();

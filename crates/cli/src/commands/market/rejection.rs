@@ -43,7 +43,12 @@ impl Seen {
             ));
         };
         let story = match *body {
-            Body::Transfer { to, .. } => self.of_other("the account to be paid", to),
+            Body::Transfer {
+                to, asset, amount, ..
+            } => self
+                .of_other("the account to be paid", to)
+                .or_else(|| (amount > held.free_of(asset)).then(|| balances(held, asset))),
+            Body::CancelOrders { venue, .. } => self.of_other(VENUE, venue),
             Body::GrantBudget { venue, feed, .. } => self
                 .of_other(VENUE, venue)
                 .or_else(|| self.of_revoked(feed)),
@@ -107,9 +112,15 @@ const VENUE: &str = "the venue's account";
 
 fn balances(held: &Account, asset: AssetId) -> String {
     let (id, free, collateral) = (held.id(), held.free_of(asset), held.collateral_of(asset));
-    format!(
+    let story = format!(
         "of asset {asset} the account {id} has {free} atoms free and {collateral} as collateral"
-    )
+    );
+    match held.free.keys().chain(held.collateral.keys()).min() {
+        Some(other) if free == 0 && collateral == 0 => {
+            format!("{story} (it has some of asset {other}: --asset {other})")
+        }
+        _ => story,
+    }
 }
 
 fn lacks_margin(failure: &Failure) -> bool {
@@ -202,6 +213,9 @@ mod tests {
         let (asset, amount) = (ASSET, 6);
         assert!(told(0, &Body::Post { asset, amount }).contains("5 atoms free"));
         assert_eq!(told(0, &Body::Release { asset, amount }), "refused");
+        assert!(!told(0, &Body::Post { asset, amount }).contains("--asset"));
+        let asset = AssetId(0);
+        assert!(told(0, &Body::Post { asset, amount }).contains("--asset 3"));
     }
 
     #[test]

@@ -22,10 +22,14 @@ use crate::program;
 const GONE: Duration = Duration::from_millis(500);
 /// How often to look whether it runs.
 const POLL: Duration = Duration::from_secs(1);
+/// The guest's key store.
+const GUEST: &str = "maker.json";
 
 /// The venue's process and files.
 pub(super) struct House {
     pub(super) url: String,
+    /// The key store of the guest.
+    pub(super) guest: PathBuf,
     config: PathBuf,
     log: PathBuf,
     process: Child,
@@ -45,7 +49,7 @@ impl House {
             .with_context(|| format!("cannot make {}", directory.display()))?;
         let passphrase = Passphrase::from_file(&network.directory.join("passphrase"))?;
         let mut rng = random::generator();
-        for (secret, name) in [(owner, "venue.json"), (guest, "maker.json")] {
+        for (secret, name) in [(owner, "venue.json"), (guest, GUEST)] {
             Keystore::seal_identity(secret, &passphrase, ScryptCost::DEVNET, &mut rng)
                 .write_new(&directory.join(name))?;
         }
@@ -65,6 +69,7 @@ impl House {
         let process = spawn(&config, &log)?;
         Ok(Self {
             url: format!("ws://{listen}"),
+            guest: directory.join(GUEST),
             config,
             log,
             process,

@@ -1,0 +1,111 @@
+//! What a client of a venue asks of the market, by commands.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Child, Command, Stdio};
+
+use quorate_rpc::settlement::v1::GetEntryRequest;
+use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
+use quorate_settlement::{Cancels, OrdersKey};
+use quorate_types::{AccountId, Decode, Encode, EntryKey};
+use serde_json::Value;
+
+use crate::committee::{connect, quorate};
+
+/// A devnet with a venue, and what it has printed for other terminals.
+struct Devnet {
+    process: Child,
+    exports: String,
+    explain: String,
+    grant: String,
+    _directory: tempfile::TempDir,
+}
+
+impl Devnet {
+    fn start() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let mut command = quorate(&["devnet", "--market", "--venue", "--seconds", "600"]);
+        command.arg("--data-dir").arg(directory.path().join("net"));
+        let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
+        let mut story = BufReader::new(process.stderr.take().unwrap()).lines();
+        let [exports, explain, grant] = ["export ", "margin explain", "margin grant"].map(|part| {
+            let mut lines = story.by_ref().map(Result::unwrap);
+            lines.find(|line| line.contains(part)).expect(part)
+        });
+        std::thread::spawn(move || story.count());
+        Self {
+            process,
+            exports,
+            explain,
+            grant,
+            _directory: directory,
+        }
+    }
+
+    fn endpoint(&self) -> &str {
+        self.exports.trim().split([' ', '=']).nth(2).unwrap()
+    }
+
+    /// Gives the output of a line, and what it has told.
+    fn typed(&self, line: &str, code: i32) -> (Value, String) {
+        let exports = &self.exports;
+        let script = format!("quorate() {{ \"$0\" --json \"$@\"; }}\n{exports}\n{line}");
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
+        let output = shell.env_clear().output().unwrap();
+        let story = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{line}: {story}");
+        let shown = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        (shown, story)
+    }
+}
+
+impl Drop for Devnet {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_moves_collateral_grants_cancels_and_revokes() {
+    let devnet = Devnet::start();
+    let lines = || devnet.typed(&devnet.explain, 0).0["lines"].take();
+    assert_eq!(lines(), "400000.00");
+    assert_eq!(devnet.typed(&devnet.grant, 0).0["status"], "certified");
+    assert_eq!(lines(), "400001.00");
+
+    let (_, flags) = devnet.grant.split_once(" grant ").unwrap();
+    let (key, venue) = flags.split_once(" --venue ").unwrap();
+    let (venue, account) = (&venue[..64], devnet.explain.rsplit(' ').next().unwrap());
+    let margin = |what: &str, code| {
+        devnet
+            .typed(&format!("quorate margin {what} {key}"), code)
+            .1
+    };
+    margin("release --asset 1 --amount 70", 0);
+    let story = margin("post --amount 30", 10);
+    assert!(story.contains("--asset 1"), "{story}");
+    margin("post --asset 1 --amount 30", 0);
+    let (shown, _) = devnet.typed(&format!("quorate account show {account}"), 0);
+    assert_eq!(shown["free"][0]["atoms"], "40", "{shown}");
+
+    let nobody = "0".repeat(64);
+    let story = margin(&format!("cancel --venue {nobody} --below-nonce 9"), 10);
+    assert!(story.contains("the venue's account"), "{story}");
+    margin(&format!("cancel --venue {venue} --below-nonce 9"), 0);
+    let [account, at] = [account, venue].map(|id| AccountId::from_hex(id).unwrap());
+    let key = EntryKey::Cancels(OrdersKey { account, venue: at });
+    let request = GetEntryRequest {
+        key: key.to_bytes().into(),
+        height: None,
+    };
+    let channel = connect(devnet.endpoint().into()).await.unwrap();
+    let answer = SettlementServiceClient::new(channel)
+        .get_entry(request)
+        .await;
+    let cancels = Cancels::from_bytes(&answer.unwrap().into_inner().value.unwrap()).unwrap();
+    assert_eq!(cancels.all()[0].below_nonce, 9);
+
+    let story = margin(&format!("revoke --venue {venue}"), 0);
+    assert!(story.contains("cancels no order"), "{story}");
+}
