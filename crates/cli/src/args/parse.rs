@@ -119,7 +119,7 @@ pub(super) fn rounds(text: &str) -> Result<Rounds, String> {
     });
     let rounds = parsed.filter(Rounds::is_valid);
     rounds.ok_or_else(|| {
-        "expected TIME:SECONDS, TIME in seconds since 1970, for example 1767225600:3".into()
+        "expected TIME:SECONDS, TIME in seconds since 1970, for example \"$(date +%s):3\"".into()
     })
 }
 

@@ -11,6 +11,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::genesis::{agreed, bound};
 use quorate_console::output;
 use quorate_console::pin::Pin;
+use quorate_console::time::date_of;
 use quorate_crypto::{GroupKey, KeysError, ThresholdPublic};
 use quorate_dkg::{ChainPlan, VerifiedTranscript};
 use quorate_files::genesis_file;
@@ -18,7 +19,7 @@ use quorate_files::read_text;
 use quorate_node::time::unix_millis;
 use quorate_settlement::Market;
 use quorate_types::{
-    AccountId, Allocation, AssetId, Execution, Genesis, GenesisAsset, Member, Rounds,
+    AccountId, Allocation, AssetId, Execution, Genesis, GenesisAsset, Member, RandomRound, Rounds,
     RuleParameters, RulesNumber, ShardId, ThresholdKey,
 };
 use serde::{Deserialize, Serialize};
@@ -32,6 +33,8 @@ use crate::owner::{NOBODYS, can_be_owned};
 const SHOWN_BALANCES: usize = 20;
 /// Most rounds of randomness that may be due before a chain begins: it signs them all, some at each height.
 const ROUNDS_DUE_MAX: u64 = 1_000_000;
+/// Longest wait for the first round, or the next, that somebody may mean: ten years.
+const ROUND_WAIT_SECONDS_MAX: u64 = 3_653 * 86_400;
 
 /// Public result of a key ceremony.
 #[derive(Deserialize)]
@@ -101,7 +104,9 @@ impl ShownRounds {
 
     pub(crate) fn text(&self) -> String {
         let (period, time) = (self.period, self.genesis_time);
-        let mut text = format!("randomness     a round every {period} s, the first at {time}\n");
+        let date = date_of(time.saturating_mul(1_000));
+        let mut text =
+            format!("randomness     a round every {period} s, the first at {time} ({date})\n");
         if let Some(hash) = &self.hash {
             text.push_str(&format!(
                 "               drand's clients know it by {hash}\n"
@@ -302,16 +307,31 @@ fn build(args: &GenesisNewArgs, name: &str, committee: Committee) -> anyhow::Res
     Ok(genesis)
 }
 
+/// Refuses times that are slips: they are fixed with the chain.
+fn require_timely(rounds: &Rounds, now_ms: u64) -> anyhow::Result<()> {
+    let (due, period) = (rounds.due_at(now_ms).0, rounds.period);
+    ensure!(
+        u64::from(period) <= ROUND_WAIT_SECONDS_MAX,
+        "rounds of randomness would be {period} s apart, more than ten years: --rounds takes the first one's time, and then the period"
+    );
+    ensure!(
+        rounds.genesis_time <= now_ms / 1_000 + ROUND_WAIT_SECONDS_MAX,
+        "the first round of randomness would be more than ten years from now, at {}: see the digits of its time",
+        date_of(rounds.time_of(RandomRound(1)))
+    );
+    ensure!(
+        due <= ROUNDS_DUE_MAX,
+        "{due} rounds of randomness are due already, and the chain would have to make them all: let the first one be later"
+    );
+    Ok(())
+}
+
 /// What the command line says that a chain begins with.
 pub(crate) fn plan(args: &ChainArgs) -> anyhow::Result<ChainPlan> {
     let market = args.market.as_deref().map(genesis_file::read_market);
     let market = market.transpose()?;
     if let Some(rounds) = &args.rounds {
-        let due = rounds.due_at(unix_millis()).0;
-        ensure!(
-            due <= ROUNDS_DUE_MAX,
-            "{due} rounds of randomness are due already, and the chain would have to make them all: let the first one be later"
-        );
+        require_timely(rounds, unix_millis())?;
     }
     Ok(ChainPlan {
         rules: RulesNumber(args.rules),

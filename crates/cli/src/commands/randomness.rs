@@ -19,7 +19,8 @@ use crate::args::{RandomnessCommand, TrustArgs};
 #[derive(Deserialize, Serialize)]
 struct ShownRound {
     round: u64,
-    randomness: String,
+    /// Version 2 of their API leaves it out.
+    randomness: Option<String>,
     signature: String,
 }
 
@@ -36,23 +37,23 @@ impl ShownRound {
     fn new(round: RandomRound, signature: &Signature) -> Self {
         Self {
             round: round.0,
-            randomness: signature.randomness().to_hex(),
+            randomness: Some(signature.randomness().to_hex()),
             signature: signature.to_hex(),
         }
     }
 
-    /// Checks it under a key.
-    fn verify(&self, key: &ThresholdKey) -> anyhow::Result<()> {
+    /// Checks it under a key, and gives its randomness.
+    fn verify(&self, key: &ThresholdKey) -> anyhow::Result<String> {
         let signature = Signature::from_hex(&self.signature);
         let signature = signature.context("the signature has not 96 hexadecimal digits")?;
         let message = RandomRound(self.round).signing_bytes();
         verify_message(key, &message, &signature).context("the signature is not this key's")?;
+        let (randomness, stated) = (signature.randomness().to_hex(), self.randomness.as_ref());
         ensure!(
-            self.randomness
-                .eq_ignore_ascii_case(&signature.randomness().to_hex()),
+            stated.is_none_or(|stated| stated.eq_ignore_ascii_case(&randomness)),
             "the randomness is not that of the signature"
         );
-        Ok(())
+        Ok(randomness)
     }
 }
 
@@ -87,14 +88,17 @@ async fn show(
         let error = anyhow!("asked for another round, the endpoint answers with {found}");
         return Err(Failure::new(Kind::Unverified, error));
     }
-    shown
+    let source = &trust.source;
+    let randomness = shown
         .verify(&trust.group_key)
-        .context("the round does not verify: do not trust this endpoint")
+        .with_context(|| {
+            format!("the round does not verify under the key of {source}: the endpoint is of another chain, or lies")
+        })
         .or_fail(Kind::Unverified)?;
     output::print(json, &shown, |shown| {
         output::list([
             ("round", shown.round.to_string()),
-            ("randomness", shown.randomness.clone()),
+            ("randomness", randomness),
             ("signature", shown.signature.clone()),
             (
                 "verified",
@@ -131,14 +135,14 @@ fn verify(
             return Err(Failure::new(Kind::Usage, error));
         }
     };
-    shown
+    let randomness = shown
         .verify(&key)
         .with_context(|| format!("{} does not verify", file.display()))
         .or_fail(Kind::Unverified)?;
     let verdict = VerifiedRound {
         verified: true,
         round: shown.round,
-        randomness: shown.randomness,
+        randomness,
         trusted,
     };
     output::print(json, &verdict, |verdict| {

@@ -186,6 +186,24 @@ fn a_genesis_is_built_from_public_keys() {
 }
 
 #[test]
+fn rounds_of_randomness_are_shown_with_a_date_and_slips_in_them_refused() {
+    let desk = Desk::new();
+    write_group(&desk, &DEVNET);
+    let with = |rounds: String| {
+        let new = arguments(&DEVNET, "new.json");
+        run(&desk, &[new, vec!["--rounds".into(), rounds]].concat())
+    };
+    let now = quorate_node::time::unix_millis() / 1_000;
+    with(format!("3:{now}")).fails(3, &["and then the period"]);
+    with(format!("{now}0:3")).fails(3, &["more than ten years from now"]);
+    with("1000000000:3".into()).fails(3, &["due already"]);
+    with("1767225600:86400".into()).json();
+    let shown = desk.run(&["genesis", "show", "new.json"]).out;
+    let first = "the first at 1767225600 (Thu, 01 Jan 2026 00:00:00 GMT)";
+    assert!(shown.contains(first), "{shown}");
+}
+
+#[test]
 fn keys_that_do_not_belong_together_are_refused() {
     let desk = Desk::new();
     let devnet = DEVNET.clone();
