@@ -176,7 +176,7 @@ pub fn waits(progress: &Progress) -> Option<(String, Vec<IdentityKey>)> {
             let named = sitter.named.as_ref();
             named.is_none_or(|named| named.seats != seats)
         });
-        let story = format!("{count} of {quorum} members that must name the same do");
+        let story = format!("{quorum} members must name the same seats, and {count} did");
         return Some((story, silent.map(|sitter| sitter.identity).collect()));
     }
     let enrolled = |identity: &&IdentityKey| {

@@ -67,6 +67,12 @@ pub enum CeremonyFileError {
         /// The file.
         path: PathBuf,
     },
+    /// A key store is given in place of an enrolment.
+    #[error("{} is a key store, which its owner should keep: give the enrolment.json that `quorate ceremony enrol` wrote", path.display())]
+    Keystore {
+        /// The file.
+        path: PathBuf,
+    },
     /// The file's layout is of another version.
     #[error("{}: the layout has version {found}, this program knows up to {known}", path.display())]
     Version {
@@ -137,6 +143,10 @@ pub fn read_enrolment(path: &Path) -> Result<Enrolment, CeremonyFileError> {
 pub fn parse_enrolment(text: &[u8], path: &Path) -> Result<Enrolment, CeremonyFileError> {
     // A definition is refused for what it is, and not for its version.
     let fields: KindFields = from_json(text, path, "enrolment")?;
+    if fields.crypto.is_some() {
+        let path = path.to_owned();
+        return Err(CeremonyFileError::Keystore { path });
+    }
     let known = match fields.ceremony_id {
         Some(_) => Definition::VERSION,
         None => ENROLMENT_VERSION,
@@ -288,6 +298,7 @@ struct KindFields {
     members: Option<IgnoredAny>,
     encryption_key: Option<IgnoredAny>,
     proof: Option<IgnoredAny>,
+    crypto: Option<IgnoredAny>,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -43,7 +43,14 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
                     anyhow!("there is no directory {out}: create it first (mkdir -p {quoted})");
                 return Err(Failure::new(Kind::File, error));
             }
-            let passphrase = passphrase.open().or_fail(Kind::File)?;
+            let opened = passphrase.open().or_fail(Kind::File);
+            let passphrase = opened.map_err(|failure| match passphrase.file() {
+                Some(file) if !file.exists() => failure.advise(format!(
+                    "Write a passphrase there first, or draw one:\n  (umask 077; head -c 24 /dev/urandom | base64 > {})",
+                    shell::quoted(file)
+                )),
+                _ => failure,
+            })?;
             let mut rng = random::generator();
             let secret = IdentitySecret::generate(&mut rng);
             let keystore = Keystore::seal_identity(&secret, &passphrase, scrypt.cost(), &mut rng);

@@ -154,3 +154,20 @@ fn a_copy_of_a_folder_changes_nothing_of_the_original() {
     assert!(opens(&desk, "original.json", "passphrase"));
     change(&desk, &[config, "original.json"]).json();
 }
+
+#[test]
+fn a_new_key_without_a_passphrase_says_how_to_make_one() {
+    let desk = Desk::new();
+    let new = ["keys", "new", "--out", "wallet.json", "--scrypt-log2=8"];
+    let new = [&new[..], &["--passphrase-file", "my words"]].concat();
+    let refused = desk.run(&new);
+    refused.fails(3, &["or draw one"]);
+    let mut shell = std::process::Command::new("sh");
+    shell.args(["-c", refused.err.lines().last().unwrap()]);
+    assert!(shell.current_dir(desk.path("")).status().unwrap().success());
+    assert_eq!(desk.run(&new).code, Some(0));
+
+    let mistaken = ["--member", "wallet.json", "--out", "ceremony.json"];
+    desk.run(&[&["ceremony", "new", "--name", "x"], &mistaken[..]].concat())
+        .fails(3, &["wallet.json is a key store"]);
+}

@@ -122,7 +122,7 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
     };
     output::print(json, &named, |named| {
         let mut text = output::list([
-            ("epoch", named.epoch.to_string()),
+            ("for epoch", named.epoch.to_string()),
             ("seats", named.seats.len().to_string()),
             ("next", named.change.text()),
         ]);
