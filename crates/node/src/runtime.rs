@@ -70,7 +70,7 @@ use quorate_types::{Timestamp, ValidatorIndex};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::store::LOG_DIRECTORY;
+pub(crate) use self::store::lacks_log;
 pub use addresses::complete_peers;
 pub use error::NodeError;
 pub use ports::Ports;

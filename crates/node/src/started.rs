@@ -93,8 +93,8 @@ pub enum StartedError {
 #[inline]
 pub(crate) fn check(config: &Config, lost: bool) -> Result<(), StartedError> {
     let mark = mark_of(&config.share_keystore);
-    let log = config.data_dir.join(crate::runtime::LOG_DIRECTORY);
-    let empty = std::fs::read_dir(log).map_or(true, |mut files| files.next().is_none());
+    // A log that cannot be looked for may be lost.
+    let empty = crate::runtime::lacks_log(&config.data_dir).unwrap_or(true);
     let was_told = read(&config.share_keystore).is_ok_and(|mark| says_lost(&mark));
     if empty && !lost && !was_told && mark.exists() {
         return Err(StartedError::DataLost {

@@ -90,6 +90,17 @@ struct Group {
 /// Buffers above this are given back to the allocator after a flush. They grow by doubling: a group of half as much keeps its own.
 const SPARE_BYTES_MAX: usize = 16 << 20;
 
+/// Whether a disk has a segment of a log. Other files do not count.
+///
+/// # Errors
+/// [`DiskError`].
+pub fn exists<D: Disk>(disk: &D) -> Result<bool, DiskError> {
+    let names = disk.list()?;
+    Ok(names
+        .iter()
+        .any(|name| format::parse_segment_name(name).is_some()))
+}
+
 /// Reads a whole log and changes nothing: for operators' checks. Every record is handed to `visit`, oldest first; the answer
 /// says what opening the log would cut from its end, and reads single records.
 ///

@@ -10,6 +10,7 @@ use quorate_files::secrets::Secrets;
 use quorate_node::share;
 use quorate_node::{Node, NodeError, Ports, StartOptions};
 use quorate_store::tables::TablesError;
+use quorate_store::wal::WalError;
 use quorate_types::{Epoch, Round};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
@@ -261,11 +262,12 @@ async fn run_once(
     }
 }
 
-/// What to do about damaged tables, if that is the trouble.
+/// What to do about a damaged store, if that is the trouble.
 pub(crate) const fn if_damaged(error: &NodeError) -> Option<&'static str> {
     use TablesError::{Corrupt, Damaged, NotTables};
     match error {
-        NodeError::Tables(Corrupt | Damaged { .. } | NotTables) => Some(
+        NodeError::Tables(Corrupt | Damaged { .. } | NotTables)
+        | NodeError::Log(WalError::Corrupt { .. } | WalError::MissingSegment { .. }) => Some(
             "Move log, tables.redb and store-id out of the data directory, and start once with --lost-disk. Leave the rest: the only \
              share may be there",
         ),

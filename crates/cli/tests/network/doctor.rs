@@ -210,27 +210,40 @@ fn what_keeps_a_store_from_opening_is_named(committee: &Committee) {
         String::from_utf8(output.stderr).unwrap()
     };
     let tables = std::fs::read(data.join("tables.redb")).unwrap();
-    doctor(committee, |_| {}).names("ok", "it opens");
+    doctor(committee, |_| {}).names("ok", "its tables open");
     let is_same = std::fs::read(data.join("tables.redb")).unwrap() == tables;
     assert!(is_same, "nothing is changed");
 
-    for (name, says) in [
-        ("store-id", "the store's identity is missing"),
-        ("log", "the log of this validator is gone"),
+    let (unknown, gone) = (
+        "the store's identity is missing",
+        "the log of this validator is gone",
+    );
+    let rename = |from, to| std::fs::rename(from, to).unwrap();
+    for (names, says) in [
+        (&["store-id"][..], unknown),
+        (&["log"], gone),
+        (&["log", "store-id"], unknown),
     ] {
-        let (there, away) = (data.join(name), data.join("away"));
-        std::fs::rename(&there, &away).unwrap();
+        for name in names {
+            rename(data.join(name), committee.path(name));
+        }
         doctor(committee, |_| {}).names("fail", says);
         let story = start(&["--lost-disk"]);
         assert!(story.contains(says), "{story}");
-        assert!(!there.exists(), "{name} can be put back");
-        std::fs::rename(away, there).unwrap();
+        for name in names {
+            assert!(!data.join(name).exists(), "{name} can be put back");
+            rename(committee.path(name), data.join(name));
+        }
     }
+    rename(data.join("log"), committee.path("log"));
+    std::fs::create_dir(data.join("log")).unwrap();
+    std::fs::write(data.join("log/.keep"), "").unwrap();
+    doctor(committee, |_| {}).names("fail", gone);
 
     std::fs::write(data.join("tables.redb"), &tables[..50_000]).unwrap();
     let advice = "Move log, tables.redb and store-id out";
     doctor(committee, |_| {}).names("fail", advice);
-    let story = start(&[]);
+    let story = start(&["--lost-disk"]);
     assert!(story.contains(advice), "{story}");
 }
 

@@ -285,7 +285,7 @@ impl From<LedgerError> for Fault {
 }
 
 impl Directory<'_> {
-    /// Whether there is a store, if a validator could open what is there. It takes no lock and reads little: [`verify`] reads all.
+    /// Whether there are tables, if a validator could open them. It takes no lock, and does not read the log: [`verify`] reads all.
     ///
     /// # Errors
     /// What would refuse a start. While a validator uses the directory that says nothing.

@@ -6,9 +6,9 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate_store::disk::{AnyDisk, Disk, DiskError, OsDisk};
-use quorate_store::tables::{Batch, Patience, Table, Tables, TablesOptions};
-use quorate_store::wal::{Position, Wal, WalOptions};
+use quorate_store::disk::{AnyDisk, DiskError, OsDisk};
+use quorate_store::tables::{Batch, Patience, Table, Tables, TablesError, TablesOptions};
+use quorate_store::wal::{self, Position, Wal, WalOptions};
 use quorate_types::{Blake3, DomainTag, Execution, Genesis, IdentityKey};
 use quorate_validator::Logged;
 
@@ -71,12 +71,13 @@ pub(crate) fn open(
     create_directory(directory).map_err(|error| unusable(error.into()))?;
     let (log, tables) = disks.map_or((None, None), |disks| (Some(disks.log), disks.tables));
     let no_log = match &log {
-        Some(disk) => disk.list().map_err(unusable)?.is_empty(),
+        Some(disk) => !wal::exists(disk).map_err(unusable)?,
         None => lacks_log(directory)?,
     };
     // The tables are opened first: their lock keeps a second process off the log too.
     let room = Arc::clone(room);
-    let mut options = tables_options(directory, owner, no_log)?;
+    let is_new = no_log && !directory.join(TABLES_FILE).exists();
+    let mut options = tables_options(directory, owner, is_new)?;
     options.patience = Patience::new(move |write| room.write(write));
     let id = options.store_id;
     let tables = match &tables {
@@ -134,28 +135,30 @@ pub(crate) fn open(
     })
 }
 
-/// Whether [`open`] gets as far as reading the log, and whether there is a store at all. Nothing is changed, and no lock is taken.
+/// Refuses what [`open`] would before it reads the log, and tells whether there are tables. Nothing is changed, and no lock is taken.
 pub(crate) fn try_opening(directory: &Path, owner: Owner<'_>) -> Result<bool, NodeError> {
     let (no_log, path) = (lacks_log(directory)?, directory.join(TABLES_FILE));
-    let no_tables = !path.exists();
-    if no_log && no_tables {
+    if !path.exists() {
+        if !no_log {
+            store_identity(directory, false)?;
+        }
         return Ok(false);
     }
     let options = tables_options(directory, owner, false)?;
-    if !no_tables {
-        let tables = Tables::open_unlocked(path, &options)?;
-        if no_log {
-            require_had_no_log(directory, &tables)?;
-        }
+    let writable = OpenOptions::new().write(true).open(&path);
+    writable.map_err(|error| TablesError::Disk(error.into()))?;
+    let tables = Tables::open_unlocked(path, &options)?;
+    if no_log {
+        require_had_no_log(directory, &tables)?;
     }
     Ok(true)
 }
 
-/// Whether the folder of the log is missing, or empty.
-pub(super) fn lacks_log(directory: &Path) -> Result<bool, NodeError> {
+/// Whether the folder of the log is missing, or has no segment, whatever else lies there.
+pub(crate) fn lacks_log(directory: &Path) -> Result<bool, NodeError> {
     let log = OsDisk::open_unchanged(directory.join(LOG_DIRECTORY));
-    match log.and_then(|log| log.list()) {
-        Ok(files) => Ok(files.is_empty()),
+    match log.and_then(|log| wal::exists(&log)) {
+        Ok(exists) => Ok(!exists),
         Err(DiskError::NotFound) => Ok(true),
         Err(error) => Err(NodeError::DataDirectory {
             path: directory.to_owned(),

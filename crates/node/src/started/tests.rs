@@ -54,7 +54,10 @@ fn an_empty_directory_is_taken_once_and_then_only_if_it_is_known_to_be_lost() {
     let log = config.data_dir.join("log");
     std::fs::create_dir_all(&log).unwrap();
     assert!(check(&config, false).is_err(), "still no log");
-    std::fs::write(log.join("0"), b"something").unwrap();
+    std::fs::create_dir(log.join("lost+found")).unwrap();
+    std::fs::write(log.join(".keep"), b"").unwrap();
+    assert!(check(&config, false).is_err(), "neither is a log");
+    std::fs::write(log.join("0000000000000000.wal"), b"something").unwrap();
     check(&config, false).unwrap();
     assert!(directory.path().join("share.json.started").exists());
 }

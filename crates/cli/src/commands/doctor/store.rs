@@ -1,4 +1,4 @@
-//! Whether a validator that does not run could open its store.
+//! Whether a validator that does not run could open its tables, and has their log.
 
 use quorate_files::config::Config;
 use quorate_node::database::{self, Directory};
@@ -7,7 +7,7 @@ use super::files::Known;
 use super::finding::Finding;
 use crate::commands::run::if_damaged;
 
-/// Nothing where there is no store, or a process has it.
+/// Nothing where there are no tables, or a process has them.
 pub(super) fn look(config: &Config, known: &Known) -> Option<Finding> {
     let directory = Directory {
         path: &config.data_dir,
@@ -19,7 +19,8 @@ pub(super) fn look(config: &Config, known: &Known) -> Option<Finding> {
     let opened = is_idle().then(|| directory.try_opening());
     match opened.filter(|_| is_idle())? {
         Ok(is_there) => is_there.then(|| {
-            let says = "it opens; `quorate db verify` reads all of it, and finds damage inside";
+            let says =
+                "its tables open; the log is not read: `quorate db verify` reads all of both";
             Finding::ok("store", says)
         }),
         Err(error) => {
