@@ -16,7 +16,7 @@ const BESIDES: &str = "warn";
 
 /// Starts the log. A word that is no level silences nothing: it is told, and the default logged.
 pub(crate) fn start(log: &Log) -> anyhow::Result<()> {
-    let filter = with_journeys(Levels::read(&log.level).filter.parse()?);
+    let filter = with_journeys(filter_of(&log.level)?);
     let lines = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         // Otherwise a line that cannot be written is told with `eprintln!`, which panics: on a full disk that takes a thread with it.
@@ -28,6 +28,11 @@ pub(crate) fn start(log: &Log) -> anyhow::Result<()> {
     }
     slips(&log.level).for_each(|slip| warn!("{slip}"));
     Ok(())
+}
+
+/// What a level lets through. A module with a level that is none is refused.
+pub(crate) fn filter_of(level: &str) -> anyhow::Result<Targets> {
+    Ok(Levels::read(level).filter.parse()?)
 }
 
 /// What is told of each word that is no level.

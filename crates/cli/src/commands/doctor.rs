@@ -22,6 +22,7 @@ use serde::Serialize;
 use self::finding::{Finding, Verdict};
 use super::config::slips::slips;
 use crate::args::DoctorArgs;
+use crate::log;
 
 /// How long validators may take from one term to the next.
 const TURN: Duration = Duration::from_secs(5);
@@ -66,6 +67,8 @@ async fn look(mut config: Config) -> Report {
     let mut found = Vec::new();
     let known = files::look(&config, &mut found);
     found.extend(not_gone);
+    let level = log::filter_of(&config.log.level).err();
+    found.extend(level.map(|error| Finding::fail("config", format!("log.level: {error}"))));
     found.extend(slips(&config).map(|slip| Finding::warn("config", slip)));
     if let Some((_, committee)) = &known.chain {
         complete_peers(&mut config, committee);

@@ -148,4 +148,11 @@ fn slips_are_warned_of(desk: &Desk, mut config: Config) {
         assert!(shown.err.contains(slip), "{slip}: {}", shown.err);
         assert!(doctor.out.contains(slip), "{slip}: {}", doctor.out);
     }
+
+    // With this one it does not start.
+    config.log.level = "quorate_node=dbg".into();
+    desk.write("eve/validator.toml", &config.to_toml(), 0o644);
+    desk.run(&show).fails(3, &["log.level"]);
+    let doctor = desk.run(&["doctor", "--config", "eve/validator.toml"]);
+    assert!(doctor.out.contains("FAIL  config"), "{}", doctor.out);
 }

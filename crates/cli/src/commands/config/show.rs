@@ -12,6 +12,7 @@ use serde::Serialize;
 use toml::Value;
 
 use super::slips::slips;
+use crate::log;
 
 /// What a validator goes by.
 #[derive(Serialize)]
@@ -31,6 +32,9 @@ impl ShownConfig {
         let config = Config::read(file).or_fail(Kind::File)?;
         let text = read_text(file).context("cannot read it again");
         let given = values_of(&text.or_fail(Kind::File)?).or_fail(Kind::File)?;
+        log::filter_of(&config.log.level)
+            .with_context(|| format!("{}: log.level", file.display()))
+            .or_fail(Kind::File)?;
         slips(&config).for_each(|slip| tell!("warning: {slip}"));
         let mut values = config.values();
         let names = KEYS.iter().map(|key| key.name);
