@@ -306,6 +306,14 @@ pub(crate) fn telling(arguments: &[&str], words: &str) -> Child {
     child
 }
 
+/// Has a shell run a line that a devnet has printed, after its `exports`, with `--json`.
+pub(crate) fn typed(exports: &str, line: &str) -> Output {
+    let script = format!("quorate() {{ \"$0\" --json \"$@\"; }}\n{exports}\n{line}");
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
+    shell.env_clear().output().unwrap()
+}
+
 /// Runs the program to its end.
 pub(crate) fn finished(arguments: &[&str]) -> Output {
     quorate(arguments)

@@ -301,12 +301,7 @@ async fn what_a_devnet_prints_for_other_terminals_pays_and_verifies() {
     let from_there = beginning.skip_while(|line| line != "for other terminals:");
     let said: Vec<String> = from_there.skip(1).take(3).collect();
     let [exports, payment, certificate] = <[String; 3]>::try_from(said).unwrap();
-    let typed = |line: &str| {
-        let script = format!("quorate() {{ \"$0\" --json \"$@\"; }}\n{exports}\n{line}");
-        let mut shell = Command::new("sh");
-        shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
-        shell.env_clear().output().unwrap()
-    };
+    let typed = |line| crate::committee::typed(&exports, line);
     let paid = json(&typed(&payment));
     assert_eq!(
         (&paid["status"], &paid["verified"]),

@@ -1,7 +1,7 @@
 //! What a client of a venue asks of the market, by commands.
 
 use std::io::{BufRead, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use quorate_rpc::settlement::v1::GetEntryRequest;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
@@ -9,7 +9,7 @@ use quorate_settlement::{Cancels, OrdersKey};
 use quorate_types::{AccountId, Decode, Encode, EntryKey};
 use serde_json::Value;
 
-use crate::committee::{connect, quorate};
+use crate::committee::{connect, quorate, typed};
 
 /// A devnet with a venue, and what it has printed for other terminals.
 struct Devnet {
@@ -47,11 +47,7 @@ impl Devnet {
 
     /// Gives the output of a line, and what it has told.
     fn typed(&self, line: &str, code: i32) -> (Value, String) {
-        let exports = &self.exports;
-        let script = format!("quorate() {{ \"$0\" --json \"$@\"; }}\n{exports}\n{line}");
-        let mut shell = Command::new("sh");
-        shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
-        let output = shell.env_clear().output().unwrap();
+        let output = typed(&self.exports, line);
         let story = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(code), "{line}: {story}");
         let shown = serde_json::from_slice(&output.stdout).unwrap_or_default();
