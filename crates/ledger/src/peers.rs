@@ -168,10 +168,14 @@ impl Peers {
             return;
         };
         let known = (certificate.header.hash(), certificate.signature);
-        let parsed = GroupKey::parse(key).expect("it has signed");
-        *peer.used() = Some(Used {
+        let mut used = peer.used();
+        let parsed = match used.take() {
+            Some(used) if used.key == *key => used.parsed,
+            _ => Arc::new(GroupKey::parse(key).expect("it has signed")),
+        };
+        *used = Some(Used {
             key: *key,
-            parsed: Arc::new(parsed),
+            parsed,
             verified: Some(known),
         });
     }

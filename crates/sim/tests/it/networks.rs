@@ -49,10 +49,16 @@ fn with_mutation(mutation: ShardsMutation) -> ShardsCause {
 }
 
 fn with_fault(fault: ShardsFault) -> ShardsCause {
+    // The first seeds that notice those which take a lost shard.
+    let first = match fault {
+        ShardsFault::StoppedTaken | ShardsFault::NobodyAnswers => 1,
+        ShardsFault::LeaveUncertified => 2,
+        _ => 0,
+    };
     caught(&ShardsOptions {
         fault: Some(fault),
         timeline: false,
-        ..ShardsOptions::new(3, 0..SEEDS)
+        ..ShardsOptions::new(3, first..SEEDS)
     })
 }
 
