@@ -35,6 +35,9 @@ pub const ENDPOINT: &str = "http://127.0.0.1:7100";
 pub const DEADLINE: Duration = Duration::from_secs(10);
 /// What the transport says here when nothing has come in time.
 const TIMED_OUT: &str = "Timeout expired";
+/// For whoever may have taken one port of a validator for another.
+const LISTENERS: &str =
+    "Clients ask at `listen.public` of its validator.toml, operators at `listen.admin`";
 /// How long connecting may take, over all addresses of a name.
 const CONNECT: Duration = Duration::from_secs(10);
 
@@ -242,12 +245,20 @@ impl Client {
                 "; `quorate ceremony explain` says what it waits for"
             }
             (None, _) if is_late(status) => "; it may be busy: try again, or ask another validator",
-            (None, Code::Unavailable | Code::DeadlineExceeded | Code::Unknown) => {
-                "; is the validator still running? Behind TLS its address begins with https://"
-            }
-            (Some(ErrorReason::UnknownCall), _) | (None, Code::Unimplemented) => {
-                "; is this the right listener, of a validator of the right chain?"
-            }
+            // The listener for peers hangs up on clients, which the transport tells in several ways.
+            (
+                None,
+                Code::Unavailable
+                | Code::DeadlineExceeded
+                | Code::Unknown
+                | Code::Internal
+                | Code::Cancelled,
+            ) => &format!(
+                "; is the validator still running, and is this the right port? {LISTENERS}. Behind TLS its address begins with https://"
+            ),
+            (Some(ErrorReason::UnknownCall), _) | (None, Code::Unimplemented) => &format!(
+                "; is this the right listener, of a validator of the right chain? {LISTENERS}"
+            ),
             _ => "",
         };
         let name = match reason {

@@ -39,7 +39,8 @@ pub(crate) fn run(args: &EnrolArgs, json: bool) -> Result<(), Failure> {
     }
     if file.exists() {
         let error = anyhow!(
-            "{} exists already: an encryption key serves one ceremony; choose another directory for the next one",
+            "{} exists already, and stays as it is: it is for the organiser. An encryption key serves one ceremony: for the next one \
+             enrol in another directory (--out DIR), and keep your identity with --identity-keystore FILE",
             file.display()
         );
         return Err(Failure::new(Kind::File, error));

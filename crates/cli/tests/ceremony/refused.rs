@@ -11,7 +11,14 @@ fn wrong_passphrases_and_cut_key_stores_are_refused() {
     let join = || desk.try_join(0, "ceremony.json", &[]);
     let right = desk.read("passphrase");
     desk.write("passphrase", b"wrong horse\n", 0o600);
-    join().fails(3, &["passphrase does not open", "m0/identity.json"]);
+    join().fails(
+        3,
+        &[
+            "passphrase does not open",
+            "m0/identity.json",
+            "keys passphrase",
+        ],
+    );
     desk.write("passphrase", &right, 0o600);
     for name in ["identity.json", "encryption.json"] {
         let path = format!("m0/{name}");
@@ -22,6 +29,22 @@ fn wrong_passphrases_and_cut_key_stores_are_refused() {
     }
     assert!(!desk.path("m0/key").exists(), "nothing was made");
     join().ok();
+}
+
+#[test]
+fn who_enrols_again_is_told_how_to_keep_the_identity() {
+    let desk = Desk::enrolled(1);
+    let first = desk.read("m0/enrolment.json");
+    let enrol = [
+        "ceremony",
+        "enrol",
+        "--name=m0",
+        "--address=127.0.0.1:7102",
+        "--out=m0",
+    ];
+    desk.run(&enrol)
+        .fails(3, &["exists already", "--identity-keystore"]);
+    assert_eq!(desk.read("m0/enrolment.json"), first);
 }
 
 #[test]

@@ -238,6 +238,10 @@ fn what_keeps_a_store_from_opening_is_named(committee: &Committee) {
     rename(data.join("log"), committee.path("log"));
     std::fs::create_dir(data.join("log")).unwrap();
     std::fs::write(data.join("log/.keep"), "").unwrap();
+    // The first refusal has all of the advice.
+    let refused = finished(&["run", "--config", config.to_str().unwrap()]);
+    let story = String::from_utf8(refused.stderr).unwrap();
+    assert!(story.contains("tables.redb and store-id"), "{story}");
     doctor(committee, |_| {}).names("fail", gone);
 
     std::fs::write(data.join("tables.redb"), &tables[..50_000]).unwrap();

@@ -67,3 +67,33 @@ async fn operators_come_by_a_socket_and_systemd_is_told() {
     assert!(hears("STOPPING=1"));
     assert!(!socket.exists());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn who_asks_at_the_wrong_listener_is_told_the_right_one() {
+    let mut committee = Committee::lay_out();
+    committee.run(0);
+    committee.reach(&[0], 0).await;
+    let listen = committee.listen(0);
+    let [peer, metrics] = [listen.peer, listen.metrics].map(|it| format!("http://{it}"));
+    for (command, flag, wrong, right) in [
+        (
+            &["certificate", "show"][..],
+            "--endpoint",
+            listen.admin.url(),
+            "public",
+        ),
+        (
+            &["status", "--ready"],
+            "--admin",
+            committee.public(0),
+            "admin",
+        ),
+    ] {
+        for url in [&wrong, &peer, &metrics] {
+            let output = finished(&[command, &[flag, url]].concat());
+            let story = String::from_utf8_lossy(&output.stderr);
+            assert_eq!(output.status.code(), Some(4), "{story}");
+            assert!(story.contains(&format!("at `listen.{right}`")), "{story}");
+        }
+    }
+}

@@ -72,7 +72,8 @@ pub enum KeystoreError {
     },
     /// The passphrase does not open the key store.
     #[error(
-        "the passphrase does not open {}: it is another one, or the key store or its sealing key is damaged",
+        "the passphrase does not open {}: it is another one, or the key store or its sealing key is damaged. After \
+         `quorate keys passphrase` give the new one; to a validator, by `passphrase_file` of its configuration",
         path.display()
     )]
     WrongPassphrase {
