@@ -9,6 +9,7 @@ mod floor;
 mod hints;
 mod loss;
 mod market;
+mod settling;
 mod shards;
 mod swaps;
 mod turns;

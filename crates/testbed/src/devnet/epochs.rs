@@ -2,21 +2,18 @@
 //! beacon draws the next committees, and every shard goes over to its own, by hand under the first rules alone. The beacon's committee is
 //! told who sits next.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_beacon::Operation;
 use quorate_console::beacon::BeaconState;
-use quorate_console::change::{progress, waits};
 use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::register::{change, departure, registration};
 use quorate_crypto::IdentitySecret;
 use quorate_crypto::pvss::EncryptionSecret;
-use quorate_ledger::duties::record::Ceremony;
 use quorate_node::random;
 use quorate_rpc::beacon::v1::TurnPhase;
-use quorate_types::{Epoch, IdentityKey, Network, ShardId};
+use quorate_types::{Epoch, IdentityKey, Network};
 use tokio::time::Instant;
 
 use super::turns::Turns;
@@ -24,8 +21,6 @@ use crate::process::Committee;
 
 /// How long a step may take before what went wrong last is the devnet's failure.
 const PATIENCE: Duration = Duration::from_secs(180);
-/// For how many seconds no committee may have begun to change, before it is believed that none will: members hear of a draw sooner.
-pub(super) const SETTLED: u32 = 5;
 
 /// What the operators of a devnet do, one step after another.
 pub(super) struct Epochs {
@@ -181,26 +176,4 @@ async fn recorded(
     Ok(format!(
         "beacon: epoch {epoch} is recorded; its own {turned}"
     ))
-}
-
-/// Whether no shard's committee is changing, while the beacon stands still.
-pub(super) async fn are_settled(endpoints: &BTreeMap<ShardId, Vec<String>>) -> bool {
-    for endpoint in endpoints.values().filter_map(|all| all.first()) {
-        if !is_settled(endpoint).await {
-            return false;
-        }
-    }
-    true
-}
-
-/// The same of one validator's committee.
-pub(super) async fn is_settled(endpoint: &str) -> bool {
-    let Ok(client) = Client::connect(endpoint).await else {
-        return false;
-    };
-    let Ok(change) = progress(&client).await else {
-        return false;
-    };
-    let ceremony = change.as_ref().and_then(|change| change.ceremony.as_ref());
-    ceremony.is_some_and(Ceremony::awaits_record) || change.as_ref().and_then(waits).is_none()
 }

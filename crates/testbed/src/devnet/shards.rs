@@ -25,10 +25,11 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
-use super::epochs::{Epochs, SETTLED, are_settled};
+use super::epochs::Epochs;
 use super::hints::{self, LANES, commands};
 use super::loss::Loss;
 use super::market::visits::Visits;
+use super::settling::Settling;
 use super::swaps::Swaps;
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
@@ -342,7 +343,7 @@ async fn watch(
     let mut second = tokio::time::interval(Duration::from_secs(1));
     second.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut halted = false;
-    let mut seconds_settled = 0;
+    let mut settling = Settling::default();
     loop {
         if epochs.turned < args.turns() {
             let turning = format!("epoch {}: committees hand over", epochs.turned + 1);
@@ -373,11 +374,12 @@ async fn watch(
             progress.follow(committee.members());
             progress.show(start.elapsed()).await;
         }
-        // Shards still go over to whom the beacon drew before it stood still.
-        let is_settled = halted && are_settled(endpoints).await;
-        seconds_settled = if is_settled { seconds_settled + 1 } else { 0 };
+        if halted {
+            let firsts = endpoints.values().filter_map(|all| all.first());
+            settling.look(firsts).await;
+        }
         // All turns that were asked for, however long they take.
-        if seconds_settled >= SETTLED && args.is_over(start.elapsed()) {
+        if args.is_over(start.elapsed()) && settling.is_over()? {
             return Ok(());
         }
     }

@@ -17,8 +17,8 @@ use quorate_rpc::ledger::v1::GetProofRequest;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::devnet::epochs::{SETTLED, is_settled};
 use crate::devnet::loss::Loss;
+use crate::devnet::settling::Settling;
 use crate::layout::Network;
 use crate::ports::keep_ports;
 use crate::process::Committee;
@@ -130,15 +130,11 @@ impl<'a> Outage<'a> {
         self.stop().await;
         self.listeners().for_each(|listen| keep_ports(&listen));
         let settled = async {
-            let mut seconds = 0;
-            while seconds < SETTLED {
+            let mut settling = Settling::default();
+            while !settling.is_over()? {
                 self.pause(committee).await?;
-                seconds += 1;
-                for member in committee.members() {
-                    if !is_settled(&member.public).await {
-                        seconds = 0;
-                    }
-                }
+                let members = committee.members().iter();
+                settling.look(members.map(|member| &member.public)).await;
             }
             Ok(())
         };
