@@ -199,6 +199,19 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
 
     committee.kill(0);
     what_keeps_a_store_from_opening_is_named(&committee);
+    the_advice_for_a_damaged_store_helps(&mut committee).await;
+}
+
+async fn the_advice_for_a_damaged_store_helps(committee: &mut Committee) {
+    let data = committee.path("validator-0/data");
+    for name in ["log", "tables.redb", "store-id"] {
+        let away = committee.path(&format!("damaged-{name}"));
+        std::fs::rename(data.join(name), away).unwrap();
+    }
+    committee.run_with(0, &["--lost-disk"]);
+    let height = committee.highest(&[1, 2, 3]).await;
+    committee.reach(&[0], height + 5).await;
+    committee.require_no_evidence().await;
 }
 
 /// Of a validator that has run, and was killed.
@@ -235,6 +248,18 @@ fn what_keeps_a_store_from_opening_is_named(committee: &Committee) {
             rename(committee.path(name), data.join(name));
         }
     }
+
+    // A bit of the log's first record, which later ones show to have been durable.
+    let segments = std::fs::read_dir(data.join("log")).unwrap();
+    let first = segments.map(|it| it.unwrap().path()).min().unwrap();
+    let mut log = std::fs::read(&first).unwrap();
+    log[64] ^= 1;
+    std::fs::write(&first, &log).unwrap();
+    let advice = "Move log, tables.redb and store-id out";
+    let story = start(&[]);
+    assert!(story.contains(advice), "{story}");
+    assert!(std::fs::read(&first).unwrap() == log, "nothing is cut");
+
     rename(data.join("log"), committee.path("log"));
     std::fs::create_dir(data.join("log")).unwrap();
     std::fs::write(data.join("log/.keep"), "").unwrap();
@@ -245,7 +270,6 @@ fn what_keeps_a_store_from_opening_is_named(committee: &Committee) {
     doctor(committee, |_| {}).names("fail", gone);
 
     std::fs::write(data.join("tables.redb"), &tables[..50_000]).unwrap();
-    let advice = "Move log, tables.redb and store-id out";
     doctor(committee, |_| {}).names("fail", advice);
     let story = start(&["--lost-disk"]);
     assert!(story.contains(advice), "{story}");

@@ -84,6 +84,9 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
     margin("post --asset 1 --amount 30", 0);
     let (shown, _) = devnet.typed(&format!("quorate account show {account}"), 0);
     assert_eq!(shown["free"][0]["atoms"], "40", "{shown}");
+    let pay = format!("quorate tx transfer --to {venue} --asset 1 --amount 41 {key}");
+    let (_, story) = devnet.typed(&pay, 10);
+    assert!(story.contains("40 atoms free"), "{story}");
 
     let nobody = "0".repeat(64);
     let story = margin(&format!("cancel --venue {nobody} --below-nonce 9"), 10);
