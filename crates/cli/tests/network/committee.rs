@@ -306,11 +306,11 @@ pub(crate) fn telling(arguments: &[&str], words: &str) -> Child {
     child
 }
 
-/// Has a shell run a line that a devnet has printed, after its `exports`, with `--json`.
+/// Has a shell run a line that a devnet has printed, after its `exports`, with `--json`. The program is not installed.
 pub(crate) fn typed(exports: &str, line: &str) -> Output {
-    let script = format!("quorate() {{ \"$0\" --json \"$@\"; }}\n{exports}\n{line}");
+    let script = format!("quorate() {{ command quorate --json \"$@\"; }}\n{exports}\n{line}");
     let mut shell = Command::new("sh");
-    shell.args(["-c", &script, env!("CARGO_BIN_EXE_quorate")]);
+    shell.args(["-c", &script]);
     shell.env_clear().output().unwrap()
 }
 

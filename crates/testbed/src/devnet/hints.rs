@@ -9,6 +9,7 @@ use quorate_types::{AccountId, Execution};
 
 use crate::layout::Network;
 use crate::process::Committee;
+use crate::program::missing_in_path;
 use crate::watch::telling;
 
 /// A lane that no load uses.
@@ -41,10 +42,12 @@ pub(super) fn commands(network: &Network) -> String {
     format!("  {}", lines.join("\n  "))
 }
 
-/// Has commands talk to a chain: to its first validator, which a devnet neither replaces nor loses.
+/// Has commands be found, and talk to a chain: to its first validator, which a devnet neither replaces nor loses.
 fn exports(network: &Network) -> String {
+    let first = |folder| format!(" PATH={}:\"$PATH\"", quoted(folder));
+    let path = missing_in_path().map_or_else(String::new, first);
     format!(
-        "export QUORATE_ENDPOINT={} QUORATE_GENESIS={}",
+        "export QUORATE_ENDPOINT={} QUORATE_GENESIS={}{path}",
         quoted(network.validators[0].public_url()),
         quoted(network.genesis_file())
     )
