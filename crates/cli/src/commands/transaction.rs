@@ -1,8 +1,8 @@
 //! `quorate tx`.
 
-mod absent;
 mod effects;
 mod handed;
+mod rejection;
 mod witnesses;
 
 use std::path::Path;
@@ -34,6 +34,7 @@ use effects::ShownFee;
 pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 use handed::rejected;
 pub(crate) use handed::{Handed, Signed};
+pub(crate) use rejection::is_rejected_with;
 pub(crate) use witnesses::Witnesses;
 
 /// What became of a transaction, or of a market's operation.
@@ -312,7 +313,7 @@ pub(crate) async fn carry_out(
                 _ => failure,
             };
             let body = &signed.transaction.body;
-            return Err(absent::explain(failure, &client, &trust, body, from_key).await);
+            return Err(rejection::explain(failure, &client, &trust, body, from_key).await);
         }
         Err(failure) => return Err(failure),
     };

@@ -75,6 +75,19 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     assert_eq!(code, Some(10), "{told}");
     assert!(told.contains(&format!("--to {account}")), "{told}");
 
+    // Who has too little is told how much, and of the fees if they are what is lacking.
+    let second = format!("{owner}:4000");
+    for (amount, lacks_fees) in [("8", false), ("7", true)] {
+        let (code, told) = tx(
+            &["transfer", "--to-new", &second, "--amount", amount],
+            &newcomer,
+        );
+        assert_eq!(code, Some(10), "{told}");
+        let balance = format!("has 7 atoms of asset 0 free, and is to pay {amount}");
+        assert!(told.contains(&balance), "{told}");
+        assert_eq!(told.contains("besides the fee"), lacks_fees, "{told}");
+    }
+
     // Nobody could spend what is paid to an account's id as if it were a key.
     let (sub, id) = like_a_key(owner);
     let to_new = |to: &str| tx(&["transfer", "--to-new", to, "--amount", "7"], &payer);

@@ -8,6 +8,8 @@ use quorate_console::shell;
 use quorate_settlement::{Account, Body, Budget};
 use quorate_types::{AccountId, AssetId, FeedId, RejectCode};
 
+use crate::commands::transaction::is_rejected_with;
+
 /// What the state has of all that an operation names.
 pub(super) struct Seen {
     id: AccountId,
@@ -126,10 +128,7 @@ fn balances(held: &Account, asset: AssetId) -> String {
 fn lacks_margin(failure: &Failure) -> bool {
     use RejectCode::{InitialMargin, InsufficientCollateral, RobustMargin};
     let codes = [InitialMargin, RobustMargin, InsufficientCollateral];
-    let json = failure.json().unwrap_or_default();
-    codes
-        .iter()
-        .any(|code| json["error"]["rejected"] == code.name())
+    codes.iter().any(|code| is_rejected_with(failure, *code))
 }
 
 /// The command that frees what a withdrawal lacks, if the collateral has that much.

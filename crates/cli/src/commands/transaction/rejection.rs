@@ -1,4 +1,4 @@
-//! Which account is not there, and how it is opened.
+//! Why a payment is rejected: an account is not there, or has too little.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -7,7 +7,7 @@ use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::shell;
 use quorate_console::trust::Trust;
-use quorate_types::{AccountId, Body, IdentityKey};
+use quorate_types::{Account, AccountId, Body, IdentityKey, RejectCode};
 
 use crate::commands::account;
 
@@ -34,6 +34,12 @@ pub(super) async fn explain(
         | Body::CancelAtomic { from, .. } => (from, None),
         _ => return failure,
     };
+    if is_rejected_with(&failure, RejectCode::InsufficientFree)
+        && let Ok((Some(payer), _)) = account::read_free(client, trust, from).await
+        && let Some(story) = balance(&payer, body)
+    {
+        return failure.context(story);
+    }
     let absent = async |id: &AccountId| {
         let read = account::read_free(client, trust, id).await;
         read.is_ok_and(|(account, _)| account.is_none())
@@ -69,4 +75,30 @@ pub(super) async fn explain(
              Where accounts have no price, its owner can too:\n  quorate tx create-account --from-key KEYSTORE"
                 .to_owned(),
         )
+}
+
+pub(crate) fn is_rejected_with(failure: &Failure, code: RejectCode) -> bool {
+    failure.json().unwrap_or_default()["error"]["rejected"] == code.name()
+}
+
+/// What the payer has, and what a payment takes.
+fn balance(payer: &Account, body: &Body) -> Option<String> {
+    let (asset, amount, costs) = match *body {
+        Body::Transfer { asset, amount, .. } | Body::Send { asset, amount, .. } => {
+            (asset, amount, "the fee")
+        }
+        Body::OpenAccount { asset, amount, .. } => {
+            (asset, amount, "the fee, the new account's price")
+        }
+        _ => return None,
+    };
+    let (id, free) = (payer.id(), payer.free_of(asset));
+    let story =
+        format!("the account {id} has {free} atoms of asset {asset} free, and is to pay {amount}");
+    if amount > free {
+        return Some(story);
+    }
+    Some(format!(
+        "{story} besides {costs} and its payments under way (`quorate genesis show` has the fees and their asset)"
+    ))
 }
