@@ -106,8 +106,8 @@ pub enum KeystoreError {
     },
     /// Nothing says where the passphrase is.
     #[error(
-        "no passphrase: commands take `--passphrase-file FILE`, validators `passphrase_file` in their configuration, and both the \
-         environment variable {PASSPHRASE_FILE_VARIABLE} and the service credential `{PASSPHRASE_CREDENTIAL}`"
+        "no passphrase: commands take `--passphrase-file FILE`, validators `passphrase_file` in their configuration; the \
+         environment variable {PASSPHRASE_FILE_VARIABLE} or the service credential `{PASSPHRASE_CREDENTIAL}` will do instead"
     )]
     NoPassphrase,
     /// The passphrase is empty.

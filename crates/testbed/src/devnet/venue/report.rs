@@ -68,7 +68,7 @@ impl Latency {
     }
 
     fn text(self) -> String {
-        format!("{:.0} ms, of 99 in 100 {:.0} ms", self.p50_ms, self.p99_ms)
+        format!("p50 {:.0} ms p99 {:.0} ms", self.p50_ms, self.p99_ms)
     }
 }
 
