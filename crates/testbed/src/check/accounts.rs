@@ -26,7 +26,7 @@ const POLL: Duration = Duration::from_millis(100);
 pub(crate) struct Conservation {
     pub(crate) balances: String,
     pub(crate) fees: String,
-    /// What others have been paid, who use the network as well.
+    /// The rest of the supply, where others use the network as well. Their accounts are not known, so nothing proves it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) others: Option<String>,
     pub(crate) supply: String,

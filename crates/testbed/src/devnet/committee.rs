@@ -233,8 +233,9 @@ fn conservation(checked: &Checked) -> String {
     let sums = checked.conservation.as_ref();
     sums.map_or_else(String::new, |sums| {
         let others = sums.others.as_ref();
-        let others =
-            others.map_or_else(String::new, |others| format!(" + {others} paid to others"));
+        let others = others.map_or_else(String::new, |others| {
+            format!(" + {others} elsewhere (not checked)")
+        });
         format!(
             "{} in accounts + {} fees{others} = {} supply",
             sums.balances, sums.fees, sums.supply

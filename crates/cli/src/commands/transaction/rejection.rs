@@ -99,6 +99,6 @@ fn balance(payer: &Account, body: &Body) -> Option<String> {
         return Some(story);
     }
     Some(format!(
-        "{story} besides {costs} and its payments under way (`quorate genesis show` has the fees and their asset)"
+        "{story} besides {costs} and any payments under way (`quorate genesis show FILE` has the fees and their asset)"
     ))
 }
