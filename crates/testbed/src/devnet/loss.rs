@@ -39,8 +39,10 @@ enum Step {
     Stopped {
         epoch: u64,
     },
-    /// The beacon's record names another one.
-    Named,
+    /// The beacon's record names another one, whose term begins with this height.
+    Named {
+        first: u64,
+    },
     Over,
 }
 
@@ -113,16 +115,6 @@ impl Loss {
                 .iter()
                 .for_each(|files| keep_ports(&files.listen));
         }
-        if let Step::Named = self.step {
-            if !committee.do_all_answer().await {
-                return Ok(None);
-            }
-            self.step = Step::Over;
-            let count = self.files.len();
-            return Ok(Some(format!(
-                "shard {shard}: all {count} validators answer"
-            )));
-        }
         if let Step::Whole = self.step {
             return match self.anchored().await? {
                 Some(epoch) => self.lose(committee, epoch).await.map(Some),
@@ -149,13 +141,20 @@ impl Loss {
                     };
                     return Ok(None);
                 }
-                self.step = Step::Named;
                 let record = state.record.record();
                 let first = record.key(shard).map_or(0, |key| key.first.0);
+                self.step = Step::Named { first };
                 let last = first.saturating_sub(1);
                 format!(
                     "epoch {newest}: shard {shard} goes on above height {last} with another committee"
                 )
+            }
+            (Step::Named { first }, _)
+                if is_heard(known, first) && committee.do_all_answer().await =>
+            {
+                self.step = Step::Over;
+                let count = self.files.len();
+                format!("shard {shard}: all {count} validators answer")
             }
             _ => return Ok(None),
         };
@@ -175,6 +174,12 @@ impl Loss {
     }
 }
 
+/// Whether the beacon has anchored this height or a later one, and does not miss the shard. It stops a committee that is slow to begin as
+/// it does any other, and only a beacon that still runs lets other shards hear that one again.
+fn is_heard(known: &BeaconShard, first: u64) -> bool {
+    known.stopped.is_none() && known.anchored_height >= Some(first)
+}
+
 /// What an operator has left who has kept the identity and the configuration.
 fn forget(directory: &Path) -> anyhow::Result<()> {
     let kept = ["identity.json", "validator.toml", "log.txt"];
@@ -192,4 +197,24 @@ fn forget(directory: &Path) -> anyhow::Result<()> {
         removed.with_context(|| format!("cannot remove {}", path.display()))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_rpc::beacon::v1::StoppedShard;
+
+    use super::*;
+
+    #[test]
+    fn a_loss_is_not_over_before_the_beacon_hears_the_new_committee() {
+        let known = |anchored, is_stopped: bool| BeaconShard {
+            anchored_height: Some(anchored),
+            stopped: is_stopped.then(StoppedShard::default),
+            ..BeaconShard::default()
+        };
+        assert!(is_heard(&known(144, false), 144));
+        // The last height of the lost committee.
+        assert!(!is_heard(&known(143, false), 144));
+        assert!(!is_heard(&known(150, true), 144));
+    }
 }
