@@ -37,10 +37,11 @@ impl Pace {
         turn_length: 1000,
         stall_epochs: 3,
     };
-    /// Nobody joins or leaves, and whoever is silent is missed soon.
+    /// Nobody joins or leaves, and whoever is silent is missed soon. Each epoch of a loss waits out its turn, which is about twice what
+    /// a hand-over takes.
     pub(crate) const FAST: Self = Self {
         epoch_length: 60,
-        turn_length: 200,
+        turn_length: 120,
         stall_epochs: 2,
     };
 }
