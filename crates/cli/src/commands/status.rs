@@ -60,6 +60,17 @@ struct ShownPeer {
     last_error: String,
 }
 
+impl ShownPeer {
+    /// That of a connected peer is no present trouble, but tells of one that breaks rules again and again.
+    fn last_error_text(&self) -> String {
+        let cause = output::short_cause(&self.last_error);
+        if self.state == "connected" && !cause.is_empty() {
+            return format!("earlier: {cause}");
+        }
+        cause
+    }
+}
+
 pub(crate) async fn run(args: StatusArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let Some(admin) = args.admin else {
         let info = ShownInfo::new(&Client::connect(endpoint).await?.info().await?);
@@ -256,7 +267,7 @@ fn status_text(status: &ShownStatus) -> String {
             grouped(peer.rounds_behind),
             peer.silent_ms
                 .map_or_else(|| "never heard".into(), |silent| format!("{silent} ms")),
-            output::short_cause(&peer.last_error),
+            peer.last_error_text(),
         ]
     });
     let head = [
@@ -269,4 +280,28 @@ fn status_text(status: &ShownStatus) -> String {
         "last error",
     ];
     text + &output::table(head, rows)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_error_of_a_connected_peer_is_told_as_past() {
+        let told = |state, last_error: &str| {
+            let peer = ShownPeer {
+                validator: 1,
+                address: String::new(),
+                state,
+                highest_round: 0,
+                rounds_behind: 0,
+                silent_ms: None,
+                last_error: last_error.into(),
+            };
+            peer.last_error_text()
+        };
+        assert_eq!(told("disconnected", "refused"), "refused");
+        assert_eq!(told("connected", "refused"), "earlier: refused");
+        assert_eq!(told("connected", ""), "");
+    }
 }
