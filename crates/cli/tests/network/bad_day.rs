@@ -17,7 +17,6 @@ use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 
 use crate::committee::{Committee, connect, ended, until};
 use crate::feeder::{Feeder, Paid};
-use crate::layout::pace;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 /// Whom the clients visit.
@@ -131,7 +130,7 @@ async fn nothing_acknowledged_is_lost_on_a_bad_day() {
     open_files::raise();
     let mut committee = Committee::lay_out();
     // A day is bad by the clock, however many blocks it has.
-    pace(&committee.path(""), |pacing| pacing.busy_interval_ms = 100);
+    committee.pace(|pacing| (pacing.busy_interval_ms, pacing.idle_interval_ms) = (250, 250));
     let _silent = name(&committee);
     let small = committee.path(&format!("validator-{FULL}/data"));
     std::fs::create_dir_all(&small).unwrap();
@@ -172,6 +171,8 @@ async fn nothing_acknowledged_is_lost_on_a_bad_day() {
     }
     let others = [CROWDED, TWICE, NAMED];
     committee.reach(&others, before + 20).await;
+    let story = committee.log(FULL);
+    assert!(story.contains("until it has room"), "{story}");
     std::fs::remove_file(filler).unwrap();
     drop(file);
 

@@ -11,6 +11,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::committee::{Committee, finished, quorate, until};
+use crate::layout::UNHURRIED;
 
 fn json(output: &std::process::Output) -> Value {
     let error = String::from_utf8_lossy(&output.stderr);
@@ -252,6 +253,7 @@ impl Endless {
         let directory = TempDir::with_prefix("it's a devnet ").unwrap();
         let process = quorate(&["devnet", "--load", "10", "--accounts", "4", "--data-dir"])
             .arg(directory.path())
+            .args(UNHURRIED)
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();

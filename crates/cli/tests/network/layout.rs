@@ -13,6 +13,8 @@ use quorate_node::time::unix_millis;
 
 /// Between two blocks of a validator that is paid. At the usual pace four of them take all processors for as long as a test lasts.
 const BUSY_MS: u64 = 40;
+/// Has a devnet that trades by the clock make fewer blocks meanwhile.
+pub(crate) const UNHURRIED: [&str; 2] = ["--busy-interval-ms", "80"];
 const CONFIG: &str = "validator.toml";
 const LOCAL: &str = "127.0.0.1:";
 

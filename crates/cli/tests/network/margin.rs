@@ -10,6 +10,7 @@ use quorate_types::{AccountId, Decode, Encode, EntryKey};
 use serde_json::Value;
 
 use crate::committee::{connect, quorate, typed};
+use crate::layout::UNHURRIED;
 
 /// A devnet with a venue, and what it has printed for other terminals.
 struct Devnet {
@@ -24,7 +25,10 @@ impl Devnet {
     fn start() -> Self {
         let directory = tempfile::tempdir().unwrap();
         let mut command = quorate(&["devnet", "--market", "--venue", "--seconds", "600"]);
-        command.arg("--data-dir").arg(directory.path().join("net"));
+        command
+            .args(UNHURRIED)
+            .arg("--data-dir")
+            .arg(directory.path().join("net"));
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
         let mut story = BufReader::new(process.stderr.take().unwrap()).lines();
         let [exports, explain, grant] = ["export ", "margin explain", "margin grant"].map(|part| {

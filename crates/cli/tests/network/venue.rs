@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::committee::{Committee, finished, quorate, telling};
 use crate::invented::certificates;
+use crate::layout::UNHURRIED;
 use crate::pinned::Pinned;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -25,7 +26,10 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
         "6",
     ];
     let more = ["--json", "--data-dir", net.to_str().unwrap()];
-    let devnet = telling(&[&devnet[..], &more].concat(), "for other terminals");
+    let devnet = telling(
+        &[&devnet[..], &more, &UNHURRIED].concat(),
+        "for other terminals",
+    );
     let mut market = Committee::at(net.join("shard-1"));
     // As if the first committee had got much further than anybody has heard.
     let [unheard] = certificates(&market.path(""), &market.public(0), [1 << 40]).await;
