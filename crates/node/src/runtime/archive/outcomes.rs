@@ -261,7 +261,7 @@ fn entries_in(stored: &[u8]) -> Result<&[Entry], NodeError> {
 }
 
 fn id_of(entry: &Entry) -> TransactionId {
-    TransactionId(std::array::from_fn(|place| entry[place]))
+    TransactionId(*entry.first_chunk().expect("an entry begins with its id"))
 }
 
 fn place_of(entry: &Entry) -> Result<Place, NodeError> {
