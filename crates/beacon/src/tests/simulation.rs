@@ -28,8 +28,11 @@ fn add(total: &mut Stats, stats: &Stats) {
 #[test]
 fn whatever_shards_and_liars_do_the_beacon_goes_on_and_keeps_its_promises() {
     let mut total = Stats::default();
-    // Four of the first 64 worlds notice the rarest of the broken rules. Forks are rare too: the last three have one each.
-    for seed in (0..seeds(64)).chain([71, 88, 92]) {
+    // The first 16 worlds notice every broken rule but `RefoundEarly`. Forks are rare too.
+    let notice_early_refounding = [45, 48, 51, 63];
+    let with_a_fork = [18, 21, 30, 34, 44, 46, 71, 88, 92];
+    let rare = notice_early_refounding.into_iter().chain(with_a_fork);
+    for seed in (0..seeds(16)).chain(rare) {
         let mut world = World::new(seed, None);
         if let Err(violation) = world.run(250) {
             panic!("seed {seed}: {violation:?} after {:?}", world.stats);
