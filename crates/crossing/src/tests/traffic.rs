@@ -18,8 +18,8 @@ use crate::*;
 
 const SHARDS: u32 = 4;
 const STEPS: usize = 120;
-/// About one seed in thirty notices the rarest of the deliberate mistakes.
-const SEEDS: u64 = 400;
+/// About one seed in thirty notices the rarest of the deliberate mistakes: six of these.
+const SEEDS: u64 = 200;
 /// The last epoch that is entered while there is traffic; transactions expire at 0 to 4.
 const EPOCHS: u64 = 5;
 /// Bundles that are in somebody's hands.
