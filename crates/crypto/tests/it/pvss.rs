@@ -171,8 +171,8 @@ fn dealings_validated_together_have_the_verdicts_that_each_has_alone() {
     });
     let outside = outside.unwrap();
     let bad: [&[u8]; 4] = [&proof, &moved, &outside, &outside[1..]];
-    for (place, bytes) in bad.into_iter().enumerate() {
-        let alone = setup.refusals(&[(bytes, &[])]).remove(0);
+    let alone = bad.map(|bytes| setup.refusals(&[(bytes, &[])]).remove(0));
+    for (place, (bytes, alone)) in bad.into_iter().zip(alone).enumerate() {
         assert!(alone.is_some());
         let mut some = all.clone();
         some[place] = (bytes, &[]);
@@ -180,10 +180,6 @@ fn dealings_validated_together_have_the_verdicts_that_each_has_alone() {
         expected[place] = alone;
         assert_eq!(setup.refusals(&some), expected);
     }
-    let alone: Vec<_> = bad
-        .iter()
-        .map(|bytes| setup.refusals(&[(*bytes, &[])]).remove(0))
-        .collect();
     let all: Vec<(&[u8], &[u8])> = bad.iter().map(|bytes| (*bytes, &[][..])).collect();
     assert_eq!(setup.refusals(&all), alone);
 }
@@ -212,24 +208,31 @@ impl Members {
     fn refusal(&self, bytes: &[u8]) -> Option<DealingError> {
         let open = vec![None; self.parameters.lanes()];
         let verdict = self.validate(&open, bytes).err();
-        if let Some(right) = roots(&self.parameters, bytes, &Sequential) {
-            let mut wrong = right.clone();
-            wrong.reverse();
-            for given in [&right, &wrong, &wrong[1..].to_vec()] {
-                assert_eq!(self.refusals(&[(bytes, given)]), [verdict]);
-            }
-        }
-        for parallel in [Other::Threads, Other::Backwards] {
-            let (parameters, recipients) = (&self.parameters, &self.recipients);
-            let other =
-                Dealing::validate(parameters, &CONTEXT, recipients, &open, bytes, &parallel);
-            assert_eq!(other.err(), verdict);
+        let right = roots(&self.parameters, bytes, &Sequential).unwrap_or_default();
+        let mut wrong = right.clone();
+        wrong.reverse();
+        let short = wrong.get(1..).unwrap_or_default();
+        let others: [(&[u8], &dyn Parallel); 3] = [
+            (&right, &Sequential),
+            (&wrong, &Other::Backwards),
+            (short, &Other::Threads),
+        ];
+        for (given, parallel) in others {
+            assert_eq!(self.refusals_on(parallel, &[(bytes, given)]), [verdict]);
         }
         verdict
     }
 
     /// The verdicts on several dealings with what may be their roots.
     fn refusals(&self, dealings: &[(&[u8], &[u8])]) -> Vec<Option<DealingError>> {
+        self.refusals_on(&Sequential, dealings)
+    }
+
+    fn refusals_on(
+        &self,
+        parallel: &dyn Parallel,
+        dealings: &[(&[u8], &[u8])],
+    ) -> Vec<Option<DealingError>> {
         let open = vec![None; self.parameters.lanes()];
         let candidates = dealings.iter().map(|(bytes, roots)| Candidate {
             context: &CONTEXT,
@@ -239,7 +242,7 @@ impl Members {
         });
         let candidates: Vec<_> = candidates.collect();
         let (parameters, recipients) = (&self.parameters, &self.recipients);
-        let verdicts = Dealing::validate_all(parameters, recipients, &candidates, &Sequential);
+        let verdicts = Dealing::validate_all(parameters, recipients, &candidates, parallel);
         verdicts.into_iter().map(Result::err).collect()
     }
 

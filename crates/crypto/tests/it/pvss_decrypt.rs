@@ -10,6 +10,7 @@ use quorate_crypto::pvss::{
 use quorate_crypto::{PointError, ScalarError, ShareSecret, ThresholdPublic};
 use quorate_types::{CodecError, Decode, Encode, EncryptionKey, ThresholdKey, ValidatorIndex};
 use rand_core::SeedableRng;
+use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 const CONTEXT: [u8; 32] = [4; 32];
@@ -213,15 +214,22 @@ fn another_implementation_decrypts_the_same_share() {
     secret.reverse();
     let secret = TheirScalar::from_bytes(&secret).unwrap();
     let base = TheirScalar::from(1 << 16);
+    // Baby steps and giant steps, of a byte each.
+    let name = |point: G1Projective| G1Affine::from(point).to_compressed();
+    let mut babies = BTreeMap::new();
+    let mut giant = G1Projective::identity();
+    for low in 0u64..256 {
+        babies.insert(name(giant), low);
+        giant += G1Affine::generator();
+    }
     let mut expected = TheirScalar::zero();
     for chunk in (0..16).rev() {
         let ciphertext = point(16 + 16 * usize::from(member.0) + chunk);
-        let encrypted = G1Projective::from(ciphertext) - point(chunk) * secret;
-        let mut multiple = G1Projective::identity();
-        let found = (0u64..1 << 16).find(|_| {
-            let found = multiple == encrypted;
-            multiple += G1Affine::generator();
-            found
+        let mut rest = G1Projective::from(ciphertext) - point(chunk) * secret;
+        let found = (0u64..256).find_map(|high| {
+            let low = babies.get(&name(rest));
+            rest -= giant;
+            low.map(|low| 256 * high + low)
         });
         expected = expected * base + TheirScalar::from(found.unwrap());
     }
