@@ -216,6 +216,7 @@ fn send(from: &Shard, payer: &Person, to: AccountId, amount: u128, number: u64) 
 /// Carries everything both ways, until there is nothing to carry.
 fn settle(one: &mut Shard, two: &mut Shard) {
     for _ in 0..6 {
+        let mut is_quiet = true;
         for turn in 0..2 {
             let (from, to) = if turn == 0 {
                 (&mut *one, &mut *two)
@@ -229,6 +230,10 @@ fn settle(one: &mut Shard, two: &mut Shard) {
                 matches!(code, None | Some(RejectCode::BundleStale)),
                 "{code:?}"
             );
+            is_quiet &= code.is_some();
+        }
+        if is_quiet {
+            break;
         }
     }
     let global = audit(&[one.supply(), two.supply()]).unwrap();

@@ -125,6 +125,7 @@ impl World {
             shard.run(&[]);
         }
         for _ in 0..6 {
+            let mut is_quiet = true;
             for from in 0..3 {
                 for to in (0..3).filter(|to| *to != from) {
                     let own = self.shards[from].genesis.shard;
@@ -134,7 +135,11 @@ impl World {
                     let code = self.shards[to].run(&[delivery])[0];
                     let is_stale = code == Some(RejectCode::BundleStale);
                     assert!(code.is_none() || is_stale, "{code:?}");
+                    is_quiet &= is_stale;
                 }
+            }
+            if is_quiet {
+                break;
             }
         }
         let sums = self.audit();
