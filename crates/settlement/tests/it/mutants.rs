@@ -6,9 +6,11 @@ use quorate_settlement::simulation::{Options, run};
 #[test]
 fn every_defect_is_noticed_within_a_few_seeds() {
     for mutation in Mutation::ALL {
+        // The others must show without a second market.
+        let needs_desks = matches!(mutation, Mutation::LevelsMeet | Mutation::DeskForgotten);
         let options = Options {
             blocks: 60,
-            desks: 2,
+            desks: if needs_desks { 2 } else { 0 },
             mutation: Some(mutation),
             ..Options::default()
         };
