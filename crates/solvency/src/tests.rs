@@ -126,7 +126,14 @@ impl Story {
         };
         let public: Vec<F> = self.claim.public();
         let last = self.rows.len() - 1;
-        (0..=last).find(|&at| {
+        // For each 64 rows, a bit for those that differ from the next one in some column. The last of them counts as one that does.
+        let differences =
+            |words: &[u64]| words.iter().fold(1 << 63, |all, it| all | (it ^ (it >> 1)));
+        let differences: Vec<u64> = words.chunks(WIDTH).map(differences).collect();
+        let is_as_next = |at: usize| differences[at / 64] >> (at % 64) & 1 == 0;
+        // Much of a table is padding. Amid equal rows the constraints read what they read a row before.
+        let repeats = |at: usize| (2..last).contains(&at) && is_as_next(at - 1) && is_as_next(at);
+        (0..=last).filter(|&at| !repeats(at)).find(|&at| {
             let (local, next) = (row(at), row(last.min(at + 1)));
             let view = RowMajorMatrixView::new_row;
             let none = || RowMajorMatrixView::new(&[], 0);
