@@ -21,6 +21,8 @@ pub(crate) use market::{MarketChain, VaultMarket};
 pub(crate) use transactions::AccountInBlocks;
 
 const BLOCKS_BYTES: usize = 1024;
+/// Elements of a long list that are drawn.
+const DRAWN_MAX: usize = 4096;
 
 /// Bytes that depend on a label and a number alone, for ever: BLAKE3's extended output.
 pub(crate) struct Source {
@@ -101,6 +103,17 @@ impl Source {
         (0..self.length(usual, limit))
             .map(|_| T::generate(self))
             .collect()
+    }
+
+    /// A list whose limit is very high, and whose elements may be alike: a long one repeats its beginning.
+    fn long_list<T: Generate + Copy>(&mut self, usual: u64, limit: u32) -> Vec<T> {
+        let length = usize::try_from(self.length(usual, limit)).unwrap();
+        let first: Vec<T> = (0..length.min(DRAWN_MAX))
+            .map(|_| T::generate(self))
+            .collect();
+        let mut list = first.repeat(length.div_ceil(DRAWN_MAX));
+        list.truncate(length);
+        list
     }
 
     fn ascending<T: Generate + Ord>(&mut self, usual: u64, limit: u32) -> Vec<T> {

@@ -71,7 +71,7 @@ impl Generate for Genesis {
             fee_asset: Generate::generate(source),
             market: None,
             assets: source.list(4, ASSETS_MAX),
-            allocations: source.list(5, ALLOCATIONS_MAX),
+            allocations: source.long_list(5, ALLOCATIONS_MAX),
             beacon: None,
             rounds: None,
             network: None,
