@@ -18,7 +18,7 @@
 use std::collections::BTreeSet;
 
 use quorate_types::{Round, ValidatorIndex};
-use stateright::{Checker, Expectation, HasDiscoveries, Model, Property};
+use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Model, Property};
 
 use super::{Greeting, Guard};
 
@@ -343,12 +343,13 @@ impl Model for World {
     }
 }
 
-fn explore(world: World) -> (usize, BTreeSet<&'static str>) {
-    let checker = world
-        .checker()
-        .finish_when(HasDiscoveries::AnyFailures)
-        .spawn_bfs()
-        .join();
+fn search(fault: Fault) -> CheckerBuilder<World> {
+    let checker = world(fault).checker();
+    checker.finish_when(HasDiscoveries::AnyFailures)
+}
+
+fn explore(checker: impl Checker<World>) -> (usize, BTreeSet<&'static str>) {
+    let checker = checker.join();
     let mut failed = BTreeSet::new();
     for property in checker.model().properties() {
         let found = checker.discovery(property.name).is_some();
@@ -369,7 +370,7 @@ const fn world(fault: Fault) -> World {
 
 #[test]
 fn no_round_gets_a_second_block() {
-    let (states, failed) = explore(world(Fault::None));
+    let (states, failed) = explore(search(Fault::None).spawn_bfs());
     assert_eq!(failed, BTreeSet::new());
     assert_eq!(states, 253_512);
 }
@@ -377,7 +378,8 @@ fn no_round_gets_a_second_block() {
 #[test]
 fn broken_guards_are_found() {
     for fault in [Fault::NoGuard, Fault::HearsFewer, Fault::SendsBeforeDurable] {
-        let (_, failed) = explore(world(fault));
+        // A second block lies many steps from the start: depth first gets there sooner.
+        let (_, failed) = explore(search(fault).spawn_dfs());
         assert!(failed.contains("one block for a round"), "{fault:?}");
     }
 }
