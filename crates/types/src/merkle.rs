@@ -350,33 +350,35 @@ mod tests {
             let each: Vec<_> = indices.iter().filter_map(|index| tree.proof(*index)).collect();
             prop_assert_eq!(tree.proofs(&indices), each);
         }
+    }
 
-        #[test]
-        fn every_leaf_proves_and_nothing_else_does(size in 1usize..70, salt: u8) {
-            let leaves: Vec<[u8; 2]> = (0..size).map(|leaf| [u8::try_from(leaf).unwrap(), salt]).collect();
+    #[test]
+    fn every_leaf_proves_and_nothing_else_does() {
+        for size in 1..70 {
+            let leaves: Vec<[u8; 2]> = (0..size).map(|leaf| [leaf, size]).collect();
             let tree = MerkleTree::new(&leaves);
             let root = tree.root();
             for (index, leaf) in leaves.iter().enumerate() {
                 let proof = tree.proof(index).unwrap();
-                prop_assert!(proof.verifies(&root, leaf));
-                prop_assert!(!proof.verifies(&root, b"other"));
-                prop_assert!(!proof.verifies(&Hash32::ZERO, leaf));
+                assert!(proof.verifies(&root, leaf), "{index} of {size}");
+                assert!(!proof.verifies(&root, b"other"));
+                assert!(!proof.verifies(&Hash32::ZERO, leaf));
                 let mut moved = proof.clone();
                 moved.index = (moved.index + 1) % (moved.size + 1);
-                prop_assert!(!moved.verifies(&root, leaf));
+                assert!(!moved.verifies(&root, leaf));
                 let mut longer = proof.clone();
                 longer.path.push(Hash32::ZERO);
-                prop_assert!(!longer.verifies(&root, leaf));
+                assert!(!longer.verifies(&root, leaf));
                 let mut shorter = proof.clone();
                 if shorter.path.pop().is_some() {
-                    prop_assert!(!shorter.verifies(&root, leaf));
+                    assert!(!shorter.verifies(&root, leaf));
                 }
                 let path = proof.to_path().unwrap();
-                prop_assert_eq!(path.root(leaf), root);
-                prop_assert_eq!(MerklePath::from_bytes(&path.to_bytes()), Ok(path));
-                prop_assert_eq!(MerkleProof::from_bytes(&proof.to_bytes()), Ok(proof));
+                assert_eq!(path.root(leaf), root);
+                assert_eq!(MerklePath::from_bytes(&path.to_bytes()), Ok(path));
+                assert_eq!(MerkleProof::from_bytes(&proof.to_bytes()), Ok(proof));
             }
-            prop_assert!(tree.proof(size).is_none());
+            assert!(tree.proof(size.into()).is_none());
         }
     }
 }
