@@ -147,12 +147,13 @@ mod tests {
             })
             .collect();
         // Some factors are zero, so that some points are the identity.
-        let factors: Vec<Scalar> = (0..size)
+        // They repeat after eleven, and so do the points.
+        let factors: Vec<Scalar> = (0..11)
             .map(|number| Scalar::from(number * number % 11))
             .collect();
         let total: Scalar = scalars
             .iter()
-            .zip(&factors)
+            .zip(factors.iter().cycle())
             .map(|(left, right)| *left * *right)
             .sum();
         let last = -(total + Scalar::from(error));
@@ -161,7 +162,7 @@ mod tests {
             .iter()
             .map(|factor| G1::generator().multiply(factor))
             .collect();
-        let terms = in_one.iter().zip(&scalars);
+        let terms = in_one.iter().cycle().zip(&scalars);
         let sum = TiledG1::new(terms.chain([(&G1::generator(), &last)]));
         let parts: Vec<_> = (0..sum.parts()).map(|index| sum.part(index)).collect();
         let in_one = sum.is_identity(&parts);
@@ -170,7 +171,7 @@ mod tests {
             .iter()
             .map(|factor| G2::generator().multiply(factor))
             .collect();
-        let terms = in_two.iter().zip(&scalars);
+        let terms = in_two.iter().cycle().zip(&scalars);
         let sum = TiledG2::new(terms.chain([(&G2::generator(), &last)]));
         let parts: Vec<_> = (0..sum.parts()).map(|index| sum.part(index)).collect();
         (in_one, sum.is_identity(&parts))
