@@ -8,6 +8,7 @@ mod disk;
 mod flood;
 mod lost;
 mod market;
+mod past;
 mod pruning;
 mod ready;
 mod restart;

@@ -1,6 +1,7 @@
 //! Committees of real validators in one process, on directories of their own.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -54,6 +55,8 @@ pub(crate) struct Committee {
     pub(crate) genesis: Genesis,
     seed: u64,
     ports: Vec<u16>,
+    /// Who makes blocks at the busy pace also while nothing is to be ordered. The others keep up with them.
+    hurrying: Range<u16>,
 }
 
 /// Keys of everybody, the same for the same seed.
@@ -147,7 +150,21 @@ impl Committee {
             genesis,
             seed,
             ports: (0..SIZE).map(|_| free_address().unwrap().port()).collect(),
+            hurrying: 0..SIZE,
         }
+    }
+
+    /// Whoever starts from now on has the usual pace, and hurries only for transactions. Every height costs processors: this is for
+    /// tests that wait for timers of validators, and need neither many heights nor blocks that are under way at any moment.
+    pub(crate) fn calm(self) -> Self {
+        let hurrying = 0..0;
+        Self { hurrying, ..self }
+    }
+
+    /// As [`Self::calm`], except while the first member runs.
+    pub(crate) fn hurried_by_the_first(self) -> Self {
+        let hurrying = 0..1;
+        Self { hurrying, ..self }
     }
 
     pub(crate) fn chain(&self) -> ChainId {
@@ -234,7 +251,9 @@ impl Committee {
                 .collect(),
             ..Config::default()
         };
-        config.pacing.idle_interval_ms = config.pacing.busy_interval_ms;
+        if self.hurrying.contains(&index) {
+            config.pacing.idle_interval_ms = config.pacing.busy_interval_ms;
+        }
         config.sync.behind_heights = 256;
         config
     }

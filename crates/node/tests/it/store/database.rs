@@ -10,12 +10,12 @@ use quorate_node::database::{
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_store::tables::{Batch, Table, Tables, TablesError, TablesOptions};
 use quorate_store::wal::WalError;
-use quorate_types::{Blake3, Decode, DomainTag, Encode, Execution, Header, Height};
+use quorate_types::{Blake3, Decode, DomainTag, Encode, Header, Height};
 
-use super::committee::{Committee, SIZE, copy_directory, stop_all, until, until_settled};
+use super::committee::{Committee, copy_directory, stop_all, until};
+use super::past::{HEIGHTS, content, stopped};
+use super::sync::{POINT_HEIGHTS, reach};
 
-/// Heights that a committee runs for before it is stopped.
-const HEIGHTS: u64 = 300;
 /// Bytes of an export before its first certificate, and of each.
 const HEAD: usize = 64;
 const CERTIFICATE: usize = Header::LENGTH + 48;
@@ -25,27 +25,6 @@ pub(super) const SINGLE: Table = Table("outcomes");
 const ENTRY: usize = 45;
 /// Where a store says how far it is.
 const PLACE: Table = Table("place");
-
-/// A committee that ran and was stopped. Its logs have many segments.
-async fn stopped(seed: u64) -> Committee {
-    let committee = Committee::executing(seed, Execution::Ledger);
-    let mut members = Vec::new();
-    for index in 0..SIZE {
-        let mut config = committee.config(index);
-        config.pruning.segment_bytes = 32 << 10;
-        members.push(committee.start_with(config, index).await);
-    }
-    for sequence in 0..5 {
-        members[0].submit_named(committee.transfer(sequence)).await;
-    }
-    until_settled(&members, 5).await;
-    until("heights are certified", || async {
-        members[0].certified().await > HEIGHTS
-    })
-    .await;
-    stop_all(members).await;
-    committee
-}
 
 pub(super) fn directory<'a>(committee: &'a Committee, path: &'a Path, index: u16) -> Directory<'a> {
     Directory {
@@ -81,21 +60,6 @@ pub(super) fn only_fault(checks: Vec<Check>, part: Part) -> Fault {
     assert_eq!(first.part, part, "{first:?}");
     assert_eq!(bad.map(|check| check.part).collect::<Vec<_>>(), []);
     first.fault.unwrap()
-}
-
-/// Every file below a directory.
-fn content(directory: &Path) -> Vec<(PathBuf, Vec<u8>)> {
-    let mut found = Vec::new();
-    for entry in std::fs::read_dir(directory).unwrap() {
-        let path = entry.unwrap().path();
-        if path.is_dir() {
-            found.extend(content(&path));
-        } else {
-            found.push((path.clone(), std::fs::read(&path).unwrap()));
-        }
-    }
-    found.sort();
-    found
 }
 
 fn export(committee: &Committee, file: &Path) -> Result<FileSummary, DatabaseError> {
@@ -150,7 +114,7 @@ fn flipped(bytes: &[u8], at: usize) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named() {
-    let committee = stopped(40).await;
+    let committee = stopped().await;
     let data = committee.data_dir(0);
     let before = content(&data);
     let checks = verify(&committee, &data).unwrap();
@@ -353,7 +317,7 @@ fn decayed(committee: &Committee, table: &'static str, height: u64) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_flipped_bit_of_a_header_or_certificate_is_not_served() {
-    let committee = stopped(44).await;
+    let committee = stopped().await;
     for table in ["headers", "certificates"] {
         let copy = decayed(&committee, table, 7);
         let checks = verify(&committee, &copy).unwrap();
@@ -411,7 +375,7 @@ async fn a_directory_that_is_in_use_missing_or_of_somebody_else_is_refused() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pruning_drops_receipts_and_blocks_and_nothing_else() {
-    let committee = stopped(42).await;
+    let committee = stopped().await;
     let data = committee.data_dir(0);
     let before = verify(&committee, &data).unwrap();
     let keep = Pruning {
@@ -471,7 +435,7 @@ async fn pruning_drops_receipts_and_blocks_and_nothing_else() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
-    let committee = stopped(43).await;
+    let committee = stopped().await;
     let file = committee.directory.path().join("chain.export");
     let written = export(&committee, &file).unwrap();
     assert_eq!(written.from, Height(1));
@@ -570,10 +534,9 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
         drop(tables);
         members.push(committee.start(index).await);
     }
-    until("the others go on", || async {
-        members[0].certified().await > written.to.0 + 300
-    })
-    .await;
+    // Between the file and where it joins there is a gap.
+    let point = (written.to.0 + 20).next_multiple_of(POINT_HEIGHTS);
+    reach(&members, point).await;
     let how = StartOptions {
         lost_disk: true,
         join: true,

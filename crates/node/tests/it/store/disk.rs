@@ -291,7 +291,7 @@ async fn power_lost_amid_writes_stops_the_validator_and_no_restart_contradicts_w
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_torn_tail_is_cut_and_the_validator_goes_on() {
-    let committee = Committee::new(5);
+    let committee = Committee::new(5).calm();
     let mut members = committee.start_all().await;
     members[0].submit("before").await.unwrap();
     until_settled(&members, 1).await;

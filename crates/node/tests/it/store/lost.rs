@@ -21,6 +21,7 @@ use tempfile::TempDir;
 
 use super::beacon::{Beacon, Word};
 use super::committee::{Committee, PATIENCE, Seat, copy_directory, stop_all, until, until_settled};
+use super::past::Past;
 use super::terms::ended;
 
 const SHARD: ShardId = ShardId(1);
@@ -63,8 +64,27 @@ impl Loss {
         }
     }
 
+    /// A shard whose first committee has [run](Self::run).
+    async fn after_a_run() -> Self {
+        static PAST: Past = Past::new();
+        let loss = Self::new(170, RulesNumber::NEWEST);
+        PAST.give(&loss.shard, Box::pin(loss.run())).await;
+        loss
+    }
+
+    /// The same, at another pace.
+    fn paced(self, pace: fn(Committee) -> Committee) -> Self {
+        let shard = pace(self.shard);
+        Self { shard, ..self }
+    }
+
     /// Runs the first committee, with one transfer before a checkpoint and one after it, and stops it.
     async fn run(&self) {
+        for index in [0, 1] {
+            stop_all(vec![self.shard.start(index).await]).await;
+            let early = self.early().join(index.to_string());
+            copy_directory(&self.shard.data_dir(index), &early);
+        }
         let mut seats = Vec::new();
         for index in BEFORE {
             seats.push(self.shard.start(index).await);
@@ -78,6 +98,11 @@ impl Loss {
         seats[0].submit(self.shard.transfer(1)).await.unwrap();
         until_settled(&seats, 2).await;
         stop_all(seats).await;
+    }
+
+    /// Where the stores of the first two members are as they were before the [run](Self::run).
+    fn early(&self) -> PathBuf {
+        self.shard.directory.path().join("early")
     }
 
     /// A data directory of the first member.
@@ -290,8 +315,7 @@ async fn ends_its_term(mut seat: Seat) {
 /// A checkpoint knows where the lost committee's agreement stood. That counts for nothing, also if the last height is the checkpoint's own.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_has_the_state_agrees_with_those_who_join_wherever_its_checkpoint_is() {
-    let loss = Loss::new(170, RulesNumber::NEWEST);
-    loss.run().await;
+    let loss = Loss::after_a_run().await.paced(Committee::calm);
     let checkpoint = loss.checkpoint();
     let alone = loss.shard.start(0).await;
     let head = alone.status().await.executed_height();
@@ -313,10 +337,7 @@ async fn who_has_the_state_agrees_with_those_who_join_wherever_its_checkpoint_is
 /// No log leads back from a checkpoint, and what is certified above the last height never happened.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_has_a_later_state_sits_again_only_without_it() {
-    let loss = Loss::new(220, RulesNumber::NEWEST);
-    stop_all(vec![loss.shard.start(1).await]).await;
-    let early = loss.copy(&[1]);
-    loss.run().await;
+    let loss = Loss::after_a_run().await.paced(Committee::calm);
     let last = loss.checkpoint() - 1;
     let alone = loss.shard.start(0).await;
     let term = loss.term(alone.header(last).await);
@@ -333,7 +354,7 @@ async fn who_has_a_later_state_sits_again_only_without_it() {
 
     // The other one had no checkpoint yet.
     let tables = "1/tables.redb";
-    std::fs::copy(early.path().join(tables), place.join(tables)).unwrap();
+    std::fs::copy(loss.early().join(tables), place.join(tables)).unwrap();
     std::fs::remove_dir_all(place.join("0/log")).unwrap();
     for file in ["0/tables.redb", "0/store-id"] {
         std::fs::remove_file(place.join(file)).unwrap();
@@ -395,6 +416,7 @@ async fn who_is_left_has_its_certificates_after_it_was_killed() {
 async fn a_shard_that_is_lost_at_a_turn_goes_on_just_below_it_or_just_above() {
     let loss = Loss::new(200, RulesNumber::FIRST);
     let end = loss.turn(&[1]).await;
+    let loss = loss.paced(Committee::calm);
     let mut seats = Vec::new();
     for index in [0, 2, 3] {
         seats.push(loss.shard.start(index).await);
@@ -420,7 +442,7 @@ async fn a_shard_that_is_lost_at_a_turn_goes_on_just_below_it_or_just_above() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_runs_gives_way_to_the_beacons_word_and_to_no_other() {
-    let loss = Loss::new(230, RulesNumber::NEWEST);
+    let loss = Loss::new(230, RulesNumber::NEWEST).paced(Committee::calm);
     let seats = loss.shard.start_all().await;
     seats[0].submit(loss.shard.transfer(0)).await.unwrap();
     until_settled(&seats, 1).await;
@@ -492,8 +514,7 @@ async fn who_has_executed_the_last_commit_of_its_term_gives_way_too() {
 /// With others like it, it would go on certifying payments that count nowhere.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_runs_with_a_later_state_ends_for_good() {
-    let loss = Loss::new(250, RulesNumber::NEWEST);
-    loss.run().await;
+    let loss = Loss::after_a_run().await;
     let below = loss.checkpoint() - 1;
     let alone = loss.shard.start(0).await;
     let last = alone.header(below).await;

@@ -47,6 +47,11 @@ impl Market {
         }
     }
 
+    fn calm(self) -> Self {
+        let committee = self.committee.calm();
+        Self { committee, ..self }
+    }
+
     fn price(&self, round: u64, price: i64) -> SignedOperation {
         self.price_of_age(round, price, 0)
     }
@@ -204,6 +209,7 @@ async fn a_market_is_proved_restarted_and_joined() {
     stop_all(seats).await;
 
     // All stop and start again, each from its checkpoint and its log.
+    let market = market.calm();
     let seats = market.committee.start_all().await;
     for seat in &seats {
         until("what was certified is certified again", || async {
@@ -223,7 +229,7 @@ async fn a_market_is_proved_restarted_and_joined() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_tell_a_silent_oracle_from_a_halted_one() {
-    let market = Market::new(43);
+    let market = Market::new(43).calm();
     let seats = market.committee.start_all().await;
     let seat = &seats[0];
     let shows = async |fresh: bool, halted: bool, is_old: bool| {

@@ -16,6 +16,7 @@ use quorate_types::{Execution, ValidatorIndex};
 use tonic::Status;
 
 use super::committee::{Committee, SIZE, Seat, stop_all, until, until_settled};
+use super::past::{TRANSFERS, stopped};
 
 /// Rounds of the log that are kept; far fewer than a configuration file may say.
 const ROUNDS: u64 = 100;
@@ -145,6 +146,7 @@ async fn a_validator_drops_what_nobody_needs_and_says_so() {
     stop_all(members).await;
 
     // What is left is enough to start from.
+    let committee = committee.calm();
     let members = start(&committee).await;
     assert_eq!(members[1].outcome(late).await.unwrap(), late_height);
     assert_eq!(members[2].certificate(1).await, first);
@@ -161,24 +163,27 @@ async fn a_validator_drops_what_nobody_needs_and_says_so() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn segments_that_a_crash_left_behind_go_at_the_next_start() {
-    let committee = Committee::new(21);
-    let members = start(&committee).await;
+    let committee = stopped().await;
     let log = committee.data_dir(0).join("log");
     // Whole segments, as long as they are there.
     let mut copies: BTreeMap<u64, Vec<u8>> = BTreeMap::new();
-    while segments(&committee.data_dir(0))[0] < 5 {
-        let numbers = segments(&committee.data_dir(0));
-        let closed = numbers.split_last().unwrap().1;
-        for number in closed {
-            if copies.contains_key(number) {
-                continue;
+    let copy = async {
+        while segments(&committee.data_dir(0))[0] < 5 {
+            let numbers = segments(&committee.data_dir(0));
+            let closed = numbers.split_last().unwrap().1;
+            for number in closed {
+                if copies.contains_key(number) {
+                    continue;
+                }
+                if let Ok(bytes) = std::fs::read(log.join(format!("{number:016x}.wal"))) {
+                    copies.insert(*number, bytes);
+                }
             }
-            if let Ok(bytes) = std::fs::read(log.join(format!("{number:016x}.wal"))) {
-                copies.insert(*number, bytes);
-            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    };
+    // The first cut may come as soon as they run.
+    let ((), members) = tokio::join!(copy, start(&committee));
     stop_all(members).await;
     let first = segments(&committee.data_dir(0))[0];
     for number in 2..first {
@@ -186,13 +191,17 @@ async fn segments_that_a_crash_left_behind_go_at_the_next_start() {
         std::fs::write(path, &copies[&number]).unwrap();
     }
     assert_eq!(segments(&committee.data_dir(0))[0], 2);
+    let committee = committee.calm();
     let members = start(&committee).await;
     until("what was left behind is gone", || async {
         segments(&committee.data_dir(0))[0] >= first
     })
     .await;
-    members[0].submit("something").await.unwrap();
-    until_settled(&members, 1).await;
+    members[0]
+        .submit(committee.transfer(TRANSFERS))
+        .await
+        .unwrap();
+    until_settled(&members, TRANSFERS + 1).await;
     for member in &members {
         member.assert_no_evidence().await;
     }
@@ -201,7 +210,7 @@ async fn segments_that_a_crash_left_behind_go_at_the_next_start() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_validator_that_was_away_catches_up_within_the_rounds_that_are_kept() {
-    let committee = Committee::new(22);
+    let committee = stopped().await;
     let mut members = start(&committee).await;
     until_cut(&committee, 0, 1).await;
     members.pop().unwrap().node.shutdown().await.unwrap();
@@ -212,8 +221,11 @@ async fn a_validator_that_was_away_catches_up_within_the_rounds_that_are_kept() 
     .await;
     let config = config(&committee, 3);
     members.push(committee.start_with(config, 3).await);
-    members[3].submit("back").await.unwrap();
-    until_settled(&members, 1).await;
+    members[3]
+        .submit(committee.transfer(TRANSFERS))
+        .await
+        .unwrap();
+    until_settled(&members, TRANSFERS + 1).await;
     for member in &members {
         member.assert_no_evidence().await;
     }

@@ -39,6 +39,7 @@ async fn a_restarted_committee_has_the_same_chain_and_goes_on() {
     assert_eq!(headers.last().unwrap().header.transactions_total, 20);
     stop_all(members).await;
 
+    let committee = committee.calm();
     // Alone it gets no further than its log.
     let alone = committee.start(0).await;
     assert!(alone.metric("quorate_height ").await >= certified as f64);

@@ -1,20 +1,41 @@
 //! Validators that missed too much join at the tip, take part, and serve the history in time.
 
+use bytes::Bytes;
 use quorate_node::net::{PeerTls, peer_channel};
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_rpc::peer::v1::GetCertificatesRequest;
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_store::disk::MemoryDisk;
-use quorate_types::{Execution, Height, ValidatorIndex};
+use quorate_types::{Decode, Height, SignedTransaction, ValidatorIndex};
 
-use super::committee::{Committee, Seat, stop_all, until, until_settled};
+use super::committee::{Committee, Seat, stop_all, until};
+use super::past::stopped;
 
-/// Heights that are missed: more than the configuration's limit.
-const MISSED: u64 = 450;
+/// Heights between two points at which others can join.
+pub(super) const POINT_HEIGHTS: u64 = 128;
+/// Rounds that a validator may catch up with one peer before it has heard the next.
+const CAUGHT_UP: u64 = 100;
 
-/// Starts a validator that learns from its peers that it is too far behind.
-async fn start_behind(committee: &Committee, index: u16) {
-    let mut seat = committee.start(index).await;
+/// Lets these go on to a point at which agreement has long forgotten whoever has stopped before. Gives its height.
+pub(super) async fn leave_behind(committee: &Committee, seats: &[Seat]) -> u64 {
+    let left = seats[0].status().await;
+    let round = left.highest_round().max(left.own_round());
+    let far = round + committee.genesis.rule.gc_depth + CAUGHT_UP;
+    let mut point = (left.certified_height() + 1).next_multiple_of(POINT_HEIGHTS);
+    loop {
+        reach(seats, point).await;
+        if seats[0].header(point).await.leader_round.0 > far {
+            return point;
+        }
+        point += POINT_HEIGHTS;
+    }
+}
+
+/// Starts the last validator, which lets itself be `limit` heights behind, and learns from its peers that they are further ahead.
+pub(super) async fn start_behind(committee: &Committee, limit: u64) {
+    let mut config = committee.config(3);
+    config.sync.behind_heights = limit;
+    let mut seat = committee.start_with(config, 3).await;
     let ended = seat.node.wait().await;
     assert!(
         matches!(
@@ -29,7 +50,7 @@ async fn start_behind(committee: &Committee, index: u16) {
     let _ = seat.node.shutdown().await;
 }
 
-async fn reach(seats: &[Seat], height: u64) {
+pub(super) async fn reach(seats: &[Seat], height: u64) {
     for seat in seats {
         until("heights are certified", || async {
             seat.certified().await >= height
@@ -49,14 +70,15 @@ async fn assert_agree(seats: &[Seat], height: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_validator_that_missed_everything_joins_and_is_needed() {
-    let committee = Committee::new(31);
+    let committee = Committee::new(31).hurried_by_the_first();
     let mut seats = Vec::new();
     for index in 0..3 {
         seats.push(committee.start(index).await);
     }
     seats[0].submit(vec![1; 100]).await.unwrap();
-    reach(&seats, MISSED).await;
-    start_behind(&committee, 3).await;
+    let limit = committee.config(3).sync.behind_heights;
+    reach(&seats, limit + POINT_HEIGHTS).await;
+    start_behind(&committee, limit).await;
     seats.push(committee.join(3).await);
     let joined_at = seats[3].certified().await;
     assert!(joined_at >= 256, "{joined_at}");
@@ -163,17 +185,17 @@ async fn nobody_joins_where_one_peer_alone_has_come() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_validator_that_fell_behind_keeps_what_it_had() {
-    let committee = Committee::executing(32, Execution::Ledger);
+    let committee = stopped().await;
     let mut seats = committee.start_all().await;
-    let paid = seats[0].submit_named(committee.transfer(0)).await;
-    until_settled(&seats, 1).await;
+    let paid = SignedTransaction::from_bytes(&committee.transfer(0)).unwrap();
+    let paid = Bytes::copy_from_slice(&paid.id().0);
     let paid_at = seats[0].outcome(paid.clone()).await.unwrap();
     reach(&seats, paid_at + 140).await;
     let away = seats.pop().unwrap();
     let known = away.certified().await;
     away.node.shutdown().await.unwrap();
-    reach(&seats, known + MISSED).await;
-    start_behind(&committee, 3).await;
+    let point = leave_behind(&committee, &seats).await;
+    start_behind(&committee, 1).await;
     seats.push(committee.join(3).await);
     let height = seats[0].certified().await + 20;
     reach(&seats, height).await;
@@ -187,7 +209,7 @@ async fn a_validator_that_fell_behind_keeps_what_it_had() {
     assert!(seats[3].lowest_receipts().await > known);
     assert_eq!(seats[3].outcome(paid).await.unwrap(), paid_at);
     // Across the gap that is closed.
-    for height in [1, known, known + 1, known + MISSED] {
+    for height in [1, known, known + 1, point, point + 1] {
         let proved = seats[3].proved(&committee.genesis, height).await.unwrap();
         assert_eq!(proved, seats[0].header(height).await);
     }

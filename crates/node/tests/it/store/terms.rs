@@ -33,7 +33,7 @@ struct Change {
 impl Change {
     fn new(seed: u64, execution: Execution) -> Self {
         let committee = Committee::executing(seed, execution);
-        let identity = Committee::new(seed + 1);
+        let identity = Committee::new(seed + 1).calm();
         let mut newcomer = identity.config(0);
         newcomer.genesis = committee.config(0).genesis;
         let own = newcomer.peers[0].clone();
@@ -46,6 +46,12 @@ impl Change {
             rules: RulesNumber::FIRST,
             epoch: Epoch(1),
         }
+    }
+
+    /// For the next term. The first one ends in a hurry, with commits above its last.
+    fn calm(self) -> Self {
+        let committee = self.committee.calm();
+        Self { committee, ..self }
     }
 
     fn config(&self, index: u16) -> Config {
@@ -174,6 +180,7 @@ async fn a_member_leaves_and_another_joins_while_the_chain_runs() {
 
     let next = change.next().to_bytes();
     seats[1].submit(next.clone()).await.unwrap();
+    let change = change.calm();
     let ends = seats.into_iter().map(|seat| tokio::spawn(ended(seat)));
     let ends: Vec<_> = ends.collect();
     let mut seats = Vec::new();
@@ -301,6 +308,7 @@ async fn who_misses_the_end_of_a_term_finds_its_way_to_the_next() {
     // The same members go on, three of them now.
     let next = change.signed(change.committee.genesis.members.clone());
     seats[0].submit(next.to_bytes()).await.unwrap();
+    let change = change.calm();
     let mut sitting = Vec::new();
     let ends: Vec<_> = seats
         .into_iter()
@@ -422,6 +430,7 @@ async fn who_does_not_know_the_next_rules_stops_before_them_and_goes_on_upgraded
 
     let ends = seats.into_iter().map(|seat| tokio::spawn(ended(seat)));
     let ends: Vec<_> = ends.collect();
+    let change = change.calm();
     let mut sitting = Vec::new();
     for (index, end) in (0..).zip(ends) {
         end.await.unwrap();

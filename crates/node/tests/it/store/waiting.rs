@@ -3,19 +3,19 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use quorate_node::NodeError;
 use quorate_store::tables::{Batch, Table};
 use quorate_types::Execution;
 
 use super::committee::{Committee, stop_all, until, until_settled};
 use super::database::tables_in;
+use super::sync::{leave_behind, reach, start_behind};
 
 /// More transfers than wait while blocks are made.
 const WAITING: u64 = 40;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_waits_for_a_block_is_there_after_a_restart() {
-    let committee = Committee::executing(60, Execution::Ledger);
+    let committee = Committee::executing(60, Execution::Ledger).calm();
     // Alone it makes no block.
     for (first, last) in [(0, 5), (5, 12)] {
         let alone = committee.start(0).await;
@@ -64,6 +64,7 @@ async fn what_follows_on_blocks_that_are_not_ordered_yet_is_there_after_a_restar
     };
     tokio::join!(send, stop);
     stop_all(members).await;
+    let committee = committee.calm();
     // Alone it gets no further.
     stop_all(vec![committee.start(0).await]).await;
 
@@ -79,7 +80,7 @@ async fn what_follows_on_blocks_that_are_not_ordered_yet_is_there_after_a_restar
 /// A validator does not verify again what it admitted. It must not take for admitted what goes on though admission refused it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_goes_on_without_admission_is_verified_when_it_is_executed() {
-    let committee = Committee::executing(63, Execution::Ledger);
+    let committee = Committee::executing(63, Execution::Ledger).calm();
     let members = committee.start_all().await;
     members[0].submit(committee.transfer(0)).await.unwrap();
     until_settled(&members, 1).await;
@@ -130,21 +131,17 @@ async fn what_only_forgotten_blocks_carry_goes_on_after_a_join() {
     })
     .await;
     unheard.node.shutdown().await.unwrap();
-    let left = members[0].certified().await;
-    until("it is far behind", || async {
-        members[0].certified().await > left + 400
-    })
-    .await;
+    let point = leave_behind(&committee, &members).await;
+    // After a restart they offer their checkpoints, which may lie a few heights above a point.
+    reach(&members, point + 30).await;
     stop_all(members).await;
 
+    let committee = committee.calm();
     let mut members = Vec::new();
     for index in 0..3 {
         members.push(committee.start(index).await);
     }
-    let mut behind = committee.start(3).await;
-    let ended = behind.node.wait().await;
-    assert!(matches!(ended, Some(NodeError::Behind { .. })), "{ended:?}");
-    let _ = behind.node.shutdown().await;
+    start_behind(&committee, 1).await;
     members.push(committee.join(3).await);
     until_settled(&members, 5).await;
     for member in &members {

@@ -62,10 +62,8 @@ async fn proved_losses(seat: &Seat, committee: &quorate_types::Committee) -> Vec
 /// The second term is lost too, and has ordered no record. The third begins at the first one's checkpoint, which is void all the same.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
-    let loss = Loss::new(270, RulesNumber::NEWEST);
-    stop_all(vec![loss.shard.start(0).await, loss.shard.start(1).await]).await;
-    let early = loss.copy(&[0, 1]);
-    loss.run().await;
+    let loss = Loss::after_a_run().await.paced(Committee::calm);
+    let early = loss.early();
     let last = loss.checkpoint() - 1;
     let alone = loss.shard.start(0).await;
     let header = alone.header(last).await;
@@ -77,7 +75,7 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
 
     let (second, place) = (loss.term(header.clone()), loss.copy(&[1]));
     let (place, tables) = (place.path(), "1/tables.redb");
-    std::fs::copy(early.path().join(tables), place.join(tables)).unwrap();
+    std::fs::copy(early.join(tables), place.join(tables)).unwrap();
     // Before its first commit the term alone tells.
     let alone = loss.start(&second, place, 1).await.unwrap();
     let refused = first_event(&alone, Start::ResumeToken(tokens[1].clone())).await;
@@ -86,11 +84,11 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
         Some(ErrorReason::CursorVoid)
     );
     stop_all(vec![alone]).await;
-    std::fs::copy(place.join(tables), early.path().join(tables)).unwrap();
+    std::fs::copy(place.join(tables), early.join(tables)).unwrap();
     let seats = loss.go_on(&second, place).await;
     let end = seats[1].header(last + 1).await;
     stop_all(seats).await;
-    std::fs::copy(early.path().join(tables), place.join(tables)).unwrap();
+    std::fs::copy(early.join(tables), place.join(tables)).unwrap();
 
     let word = loss.word_for(Epoch(EPOCH.0 + 1), &end, &loss.shard);
     let third = Term {
@@ -105,7 +103,8 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
     // One has missed the second term, and its log has another commit at that height.
     copy_directory(&loss.shard.data_dir(0), &place.join("0"));
     let tables = "0/tables.redb";
-    std::fs::copy(early.path().join(tables), place.join(tables)).unwrap();
+    std::fs::copy(early.join(tables), place.join(tables)).unwrap();
+    let loss = loss.paced(Committee::hurried_by_the_first);
     let mut seats = loss.go_on(&third, place).await;
 
     // A newcomer hands out the second term's certificate with the word for its key.
@@ -146,6 +145,7 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
     }
 
     // That word is ordered first, once a member hears the beacon.
+    let loss = loss.paced(Committee::calm);
     let config = Beacon::saying(word).known_to(loss.shard.config(0));
     let carrier = loss.start_with(config, &third, place, 0).await.unwrap();
     let wanted = loss.word(&header, &loss.shard).record.hash();
