@@ -16,7 +16,9 @@ const PEOPLE: [&str; 5] = ["ada", "bo", "cy", "di", "eve"];
 const EVE: usize = 4;
 /// All that the four may have to type.
 const COMMANDS_MOST: usize = 16;
-/// Commands that make key stores. Ada's are as hard to open as anybody's; the others spare the test that time.
+/// Whose key stores are as hard to open as anybody's: he sits in both terms, and opens them least often.
+const CY: usize = 2;
+/// Commands that make key stores. All but Cy spare the test that time.
 const SEALING: [&str; 3] = ["ceremony enrol", "ceremony run", "config join"];
 /// How long anything may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(240);
@@ -79,7 +81,7 @@ impl Town {
         let line = line
             .strip_prefix("quorate ")
             .expect("a command of the program");
-        let is_cheap = person != 0 && SEALING.iter().any(|command| line.starts_with(command));
+        let is_cheap = person != CY && SEALING.iter().any(|command| line.starts_with(command));
         // A test that is killed drops no `Town`.
         let is_validator = line.split_whitespace().next() == Some("run");
         let log = std::fs::File::create(self.home(person).join(log)).unwrap();
