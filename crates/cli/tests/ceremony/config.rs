@@ -39,7 +39,7 @@ fn genesis(desk: &Desk, out: &str) -> Value {
 
 #[test]
 fn a_configuration_is_made_of_what_a_ceremony_left() {
-    let (desk, other) = (through(4), through(5));
+    let (desk, other) = (through(4), key::held());
     let unplanned = ["does not say what a chain begins with", "genesis new"];
     new(&desk, &[]).fails(3, &unplanned);
     let without_name = ["genesis", "new", "--ceremony", "m0/key/transcript.bin"];

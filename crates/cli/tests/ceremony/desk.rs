@@ -35,15 +35,20 @@ pub(crate) struct Ran {
 }
 
 impl Desk {
-    /// Makes identities and enrolments.
-    pub(crate) fn enrolled(members: usize) -> Self {
+    /// Members have their addresses, and no files.
+    pub(crate) fn empty(members: usize) -> Self {
         let addresses = || (0..members).map(|_| free_address().unwrap()).collect();
-        let desk = Self {
+        Self {
             directory: tempfile::tempdir().unwrap(),
             peers: addresses(),
             admins: addresses(),
             children: (0..members).map(|_| None).collect(),
-        };
+        }
+    }
+
+    /// Makes identities and enrolments.
+    pub(crate) fn enrolled(members: usize) -> Self {
+        let desk = Self::empty(members);
         desk.write("passphrase", b"correct horse\n", 0o600);
         for member in 0..members {
             let folder = format!("m{member}");

@@ -1,6 +1,7 @@
 //! A key made in one process from the members' own key stores: quicker than a ceremony, where another one is tested.
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::SeedableRng;
@@ -12,6 +13,38 @@ use quorate_files::keystore::{Keystore, Passphrase};
 use quorate_types::{Encode, ValidatorIndex};
 
 use crate::desk::Desk;
+use crate::kept::Kept;
+
+/// Members of [`held`], and how many of them have the key.
+const MEMBERS: usize = 7;
+pub(crate) const HOLDERS: usize = 4;
+
+/// A desk with `ceremony.json` and `transcript.bin` of its first members, and each one's share computed from that. All tests get copies
+/// of the same one.
+pub(crate) fn held() -> Desk {
+    static HELD: LazyLock<Kept> = LazyLock::new(|| {
+        let desk = Desk::enrolled(MEMBERS);
+        desk.define("ceremony.json", HOLDERS, &[]);
+        make(
+            &desk,
+            "ceremony.json",
+            HOLDERS,
+            &desk.path("transcript.bin"),
+        );
+        for member in 0..HOLDERS {
+            let folder = format!("m{member}/key");
+            desk.make(&folder);
+            let keystore = format!("m{member}/encryption.json");
+            let recover = ["ceremony", "recover", "--transcript", "transcript.bin"];
+            let places = ["--encryption-keystore", &keystore, "--out", &folder];
+            desk.run_cheaply(&[&recover[..], &places].concat()).ok();
+        }
+        Kept::read(&desk.path(""))
+    });
+    let desk = Desk::empty(MEMBERS);
+    HELD.write(&desk.path(""));
+    desk
+}
 
 /// Deals for all members of a definition and writes the transcript.
 pub(crate) fn make(desk: &Desk, definition: &str, members: usize, out: &Path) {

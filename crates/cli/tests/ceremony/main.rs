@@ -7,6 +7,7 @@ mod config;
 mod desk;
 mod faults;
 mod first_validator;
+mod kept;
 mod key;
 mod proxy;
 mod refused;

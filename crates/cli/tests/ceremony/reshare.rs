@@ -25,25 +25,16 @@ fn quorum(members: usize) -> usize {
     members - (members - 1) / 3
 }
 
-/// The first key, made in this process, and each member's share computed from its transcript.
-fn first_key(desk: &Desk, members: usize) -> Committee {
-    desk.define("ceremony.json", members, &[]);
-    key::make(desk, "ceremony.json", members, &desk.path("transcript.bin"));
-    for member in 0..members {
-        let folder = format!("m{member}/key");
-        desk.make(&folder);
-        let keystore = format!("m{member}/encryption.json");
-        let recover = ["ceremony", "recover", "--transcript", "transcript.bin"];
-        let places = ["--encryption-keystore", &keystore, "--out", &folder];
-        desk.run_cheaply(&[&recover[..], &places].concat()).ok();
-    }
-    Committee {
-        members,
+/// The committee of the first key.
+fn first_key() -> (Desk, Committee) {
+    let committee = Committee {
+        members: key::HOLDERS,
         transcript: "transcript.bin".into(),
-        shares: (0..members)
+        shares: (0..key::HOLDERS)
             .map(|member| format!("m{member}/key/share.json"))
             .collect(),
-    }
+    };
+    (key::held(), committee)
 }
 
 /// Definition of the hand-over to the first `members` members, who enrol afresh.
@@ -183,8 +174,7 @@ fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
 
 #[test]
 fn four_hand_over_to_seven_and_they_to_five_and_those_refresh() {
-    let desk = Desk::enrolled(7);
-    let four = first_key(&desk, 4);
+    let (desk, four) = first_key();
     let key = verified(&desk, &four.transcript, &[])["group_key"].clone();
     let seven = hand_over(&desk, &four, 7, "seven", 1);
     let five = hand_over(&desk, &seven, 5, "five", 1);
@@ -199,8 +189,7 @@ fn four_hand_over_to_seven_and_they_to_five_and_those_refresh() {
 
 #[test]
 fn liars_are_named_and_a_member_is_ready_for_one_list() {
-    let desk = Desk::enrolled(4);
-    let old = first_key(&desk, 4);
+    let (desk, old) = first_key();
     let definition = define(&desk, &old, 4, "next");
     let mut dealings = Vec::new();
     for member in 0..4 {
@@ -247,8 +236,7 @@ fn liars_are_named_and_a_member_is_ready_for_one_list() {
 
 #[test]
 fn after_a_resharing_old_keys_go_in_any_order_and_the_new_share_by_no_slip() {
-    let desk = Desk::enrolled(4);
-    let mut old = first_key(&desk, 4);
+    let (desk, mut old) = first_key();
     let key = ["--encryption-keystore", "m0/encryption.json"];
     let join = [
         "ceremony",
@@ -347,8 +335,7 @@ fn after_a_resharing_old_keys_go_in_any_order_and_the_new_share_by_no_slip() {
 /// Once the dealings are public the new committee has the key, whatever becomes of the resharing.
 #[test]
 fn what_an_abandoned_resharing_left_can_be_destroyed() {
-    let desk = Desk::enrolled(4);
-    let old = first_key(&desk, 4);
+    let (desk, old) = first_key();
     let definition = define(&desk, &old, 4, "given-up");
     let mut dealings = Vec::new();
     for member in 0..3 {
@@ -394,8 +381,7 @@ fn what_an_abandoned_resharing_left_can_be_destroyed() {
 
 #[test]
 fn encryption_keys_that_served_before_are_refused() {
-    let desk = Desk::enrolled(4);
-    let old = first_key(&desk, 4);
+    let (desk, old) = first_key();
     let mut new = vec!["ceremony", "reshare", "new", "--name", "again"];
     new.extend(["--previous", &old.transcript, "--out", "again.json"]);
     new.extend(["--organiser-keystore", "m0/identity.json"]);
