@@ -1,19 +1,10 @@
 //! What `atomic` refuses before it asks anybody.
 
-use crate::Desk;
+use crate::laid_out;
 
 #[test]
 fn a_market_is_handed_no_atomic_transaction() {
-    let desk = Desk::new();
-    let network = ["--shards", "2", "--markets", "1", "--accounts", "2"];
-    let ran = desk.run(
-        &[
-            &["devnet", "--init-only", "--data-dir", "net"],
-            &network[..],
-        ]
-        .concat(),
-    );
-    assert_eq!(ran.code, Some(0), "{}", ran.err);
+    let desk = laid_out::network();
     let owner = desk.identity("ada");
     let payment = format!(
         "decider = 1\nexpiry = 0\n\

@@ -3,22 +3,12 @@
 use quorate_files::config::{Config, Peer};
 use quorate_types::IdentityKey;
 
-use crate::{Desk, Ran};
+use crate::{Desk, Ran, laid_out};
 
 const MEMBER: &str = "http://127.0.0.1:1";
 
-fn laid_out(more: &[&str]) -> Desk {
-    let desk = Desk::new();
-    let fixed = [
-        "devnet",
-        "--init-only",
-        "--accounts",
-        "2",
-        "--data-dir",
-        "net",
-    ];
-    let ran = desk.run(&[&fixed[..], more].concat());
-    assert_eq!(ran.code, Some(0), "{}", ran.err);
+/// The same desk, with a folder for the newcomer.
+fn with_eve(desk: Desk) -> Desk {
     std::fs::create_dir(desk.path("eve")).unwrap();
     desk
 }
@@ -38,7 +28,7 @@ fn join(desk: &Desk, genesis: &str, out: &str, more: &[&str]) -> Ran {
 
 #[test]
 fn a_newcomer_gets_an_identity_and_a_configuration() {
-    let desk = laid_out(&[]);
+    let desk = with_eve(laid_out::chain());
     let (genesis, out) = ("net/genesis.json", "eve/validator.toml");
     let enrol = ["--enrol-at", MEMBER];
     let with = |more: &[&str]| join(&desk, genesis, out, &[&enrol[..], more].concat());
@@ -87,7 +77,7 @@ fn a_newcomer_gets_an_identity_and_a_configuration() {
 
 #[test]
 fn a_newcomer_to_a_network_names_its_shard_and_the_beacon() {
-    let desk = laid_out(&["--shards", "2"]);
+    let desk = with_eve(laid_out::network());
     let at = |shards: &[u32]| {
         let given = shards
             .iter()
@@ -103,7 +93,7 @@ fn a_newcomer_to_a_network_names_its_shard_and_the_beacon() {
     };
     at(&[0, 1]).fails(2, &["--shard 2=URL"]);
     at(&[1, 2]).fails(2, &["--shard 0=URL"]);
-    at(&[0, 2, 3]).fails(2, &["--shard 3", "no such shard"]);
+    at(&[0, 2, 4]).fails(2, &["--shard 4", "no such shard"]);
     assert_eq!(at(&[2, 0, 1, 2]).json()["drawn"], true);
     let config = Config::read(&desk.path("eve/validator.toml")).unwrap();
     let entries = config

@@ -6,30 +6,16 @@ use std::sync::LazyLock;
 use quorate_files::config::Config;
 use serde_json::{Value, json};
 
-use crate::Desk;
 use crate::margin::docs;
+use crate::{Desk, laid_out};
 
-/// Lays out a devnet and gives its genesis file.
+/// The genesis file of the devnet that is laid out there.
 fn devnet(desk: &Desk) -> Value {
-    let ran = desk.run(&[
-        "devnet",
-        "--init-only",
-        "--data-dir",
-        "net",
-        "--accounts",
-        "3",
-    ]);
-    assert_eq!(ran.code, Some(0), "{}", ran.err);
-    assert!(
-        ran.err.contains("key ceremony"),
-        "where the keys come from must be named: {}",
-        ran.err
-    );
     serde_json::from_str(&std::fs::read_to_string(desk.path("net/genesis.json")).unwrap()).unwrap()
 }
 
 /// For those who need nothing of a devnet but its genesis file.
-static DEVNET: LazyLock<Value> = LazyLock::new(|| devnet(&Desk::new()));
+static DEVNET: LazyLock<Value> = LazyLock::new(|| devnet(&laid_out::chain()));
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap()
@@ -38,7 +24,7 @@ fn text(value: &Value) -> &str {
 #[test]
 fn a_devnet_is_laid_out_with_closed_secrets() {
     use std::os::unix::fs::PermissionsExt;
-    let desk = Desk::new();
+    let desk = laid_out::chain();
     let genesis = devnet(&desk);
     let shown = desk
         .run(&["genesis", "show", "net/genesis.json", "--json"])
@@ -277,11 +263,7 @@ fn a_market_starts_from_its_settings() {
 
 #[test]
 fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
-    let desk = Desk::new();
-    let laid_out = ["devnet", "--shards", "2", "--init-only", "--data-dir"];
-    let own = ["net", "--accounts", "3", "--epoch-length", "77"];
-    let ran = desk.run(&[&laid_out[..], &own].concat());
-    assert_eq!(ran.code, Some(0), "{}", ran.err);
+    let desk = laid_out::network();
     let shown = desk.run(&["genesis", "show", "--json", "net/beacon/genesis.json"]);
     assert_eq!(shown.json()["beacon"]["epoch_length"], 77);
     let definition = std::fs::read_to_string(desk.path("net/beacon/ceremony.json")).unwrap();

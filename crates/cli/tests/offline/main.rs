@@ -7,6 +7,9 @@ mod certificate;
 mod config;
 mod files;
 mod genesis;
+#[path = "../ceremony/kept.rs"]
+mod kept;
+mod laid_out;
 mod manual;
 mod margin;
 mod passphrase;
