@@ -1,7 +1,7 @@
 import { hex, Reader } from "./bytes.js";
 import { malformed } from "./error.js";
 import { type Outcome, readReceipt } from "./receipt.js";
-import { absent, accountId, climb, content, FIELD, leaf, place, present, STATE_DEPTH } from "./trees.js";
+import { absent, accountId, climb, content, leaf, place, present, RECEIPTS_FIELD, STATE_DEPTH, STATE_FIELD } from "./trees.js";
 
 /** Balances by the number of the asset, in atoms. */
 export type Balances = Map<number, bigint>;
@@ -85,7 +85,7 @@ export function readClaim(reader: Reader, version: number): ReadClaim {
   function inState(root: (siblings: Uint8Array[]) => Uint8Array): () => Uint8Array {
     const siblings = reader.list(STATE_DEPTH, () => reader.hash());
     const above = reader.hashes(3);
-    return () => content(FIELD.state, root(siblings), above);
+    return () => content(STATE_FIELD, root(siblings), above);
   }
 
   switch (reader.small(1)) {
@@ -119,7 +119,7 @@ export function readClaim(reader: Reader, version: number): ReadClaim {
       if (sides >> BigInt(path.length)) malformed("a path that is not canonical");
       const above = reader.hashes(3);
       const root = () => climb(leaf(bytes), sides, path);
-      return { claim: { kind: "receipt", ...receipt }, value: bytes, content: () => content(FIELD.receipts, root(), above) };
+      return { claim: { kind: "receipt", ...receipt }, value: bytes, content: () => content(RECEIPTS_FIELD, root(), above) };
     }
     case 6: {
       if (version < 4) malformed("a claim of an unknown kind");

@@ -2,7 +2,7 @@ import { GroupKey } from "./bls.js";
 import { equal, hex, integer, join, Reader, unhex } from "./bytes.js";
 import { type Claim, readClaim, type ReadClaim } from "./claim.js";
 import { malformed, ProofError } from "./error.js";
-import { climb, content, FIELD, leaf, path, tag, tagged } from "./trees.js";
+import { content, HISTORY_FIELD, path, RECORD_FIELD, tag, tagged } from "./trees.js";
 
 /** A beacon's key, for all shards and epochs of its network. */
 export interface BeaconPin {
@@ -96,12 +96,11 @@ function readVouched(reader: Reader): Vouched {
   reader.take(2);
   const first = reader.big(8);
   const entry = reader.since(from);
-  const { sides, siblings } = path(reader, BigInt(shard) - 1n, BigInt(shards));
+  const rootOf = path(reader, BigInt(shard) - 1n, BigInt(shards));
   const hash = (network: Uint8Array) => {
-    const root = climb(leaf(entry), sides, siblings);
-    const named = tagged("ep-rec", integer(1, 2), network, integer(record, 8), integer(shards, 4), root, origin);
+    const named = tagged("ep-rec", integer(1, 2), network, integer(record, 8), integer(shards, 4), rootOf(entry), origin);
     const head = { chain: chainOf(network, 0), shard: 0, ...beacon };
-    return hashOf(head, content(FIELD.epochRecord, named, above));
+    return hashOf(head, content(RECORD_FIELD, named, above));
   };
   return { bytes: reader.since(start), shard, epoch, first, key, signature, hash };
 }
@@ -116,11 +115,11 @@ interface Past {
 
 function readPast(reader: Reader, newest: bigint): Past {
   const past = { height: reader.big(8), epoch: reader.big(8), time: reader.big(8) };
-  const { sides, siblings } = path(reader, past.height, newest);
+  const rootOf = path(reader, past.height, newest);
   const above = reader.hashes(3);
   const newestContent = (hash: Uint8Array) => {
-    const root = tagged("mmr-root", integer(newest, 8), climb(leaf(hash), sides, siblings));
-    return content(FIELD.history, root, above);
+    const root = tagged("mmr-root", integer(newest, 8), rootOf(hash));
+    return content(HISTORY_FIELD, root, above);
   };
   return { ...past, newestContent };
 }

@@ -29,8 +29,8 @@ export function climb(hash: Uint8Array, sides: bigint, siblings: Uint8Array[]): 
     (sides >> BigInt(step)) & 1n ? node(sibling, below) : node(below, sibling), hash);
 }
 
-/** The siblings that leaf `index` of a list of `size` has, and on which side they stand. */
-export function path(reader: Reader, index: bigint, size: bigint): { sides: bigint; siblings: Uint8Array[] } {
+/** Reads the siblings of leaf `index` of a list of `size`. Gives the root that follows from an entry in that place. */
+export function path(reader: Reader, index: bigint, size: bigint): (entry: Uint8Array) => Uint8Array {
   if (index < 0n || index >= size) malformed("no such position in the list");
   const siblings: Uint8Array[] = [];
   let sides = 0n;
@@ -40,11 +40,14 @@ export function path(reader: Reader, index: bigint, size: bigint): { sides: bigi
     sides |= (index & 1n) << BigInt(siblings.length);
     siblings.push(reader.hash());
   }
-  return { sides, siblings };
+  return (entry) => climb(leaf(entry), sides, siblings);
 }
 
 /** Parts of a header that can be proved by themselves, by their place among its eight. */
-export const FIELD = { state: 0n, receipts: 1n, history: 3n, epochRecord: 5n } as const;
+export const STATE_FIELD = 0n;
+export const RECEIPTS_FIELD = 1n;
+export const HISTORY_FIELD = 3n;
+export const RECORD_FIELD = 5n;
 
 /** What a header's head says of all its parts, from one of them. */
 export function content(field: bigint, value: Uint8Array, siblings: Uint8Array[]): Uint8Array {
