@@ -180,8 +180,29 @@ const silent = () => undefined;
 /** A validator that has a file for each of some subjects. */
 const having = (proofs) => (subject) => proofs[subject] ? bodyOf(proofs[subject]) : unknown();
 
+let kept;
+
+/** No validator runs beside the tests that follow. Gives what is kept of the network: its pin, and files of its first heights. */
+async function endNetwork() {
+  if (kept) return kept;
+  const { pin } = await (await fetch(`${url}network.json`)).json();
+  const heights = [];
+  while (heights.length < 12) {
+    heights.push(await until(async () => {
+      const answer = await fetch(`${url}proof/finality/${heights.length + 1}`);
+      assert(answer.ok);
+      return Buffer.from(await answer.arrayBuffer());
+    }));
+  }
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+  await page.goto("about:blank");
+  while (running.length > 0) await stop(running.pop());
+  return kept = { pin, heights };
+}
+
 /** Opens the page anew. Each validator is a function from the kind of subject to its answer. */
 async function among(validators, network = {}) {
+  await endNetwork();
   await page.unrouteAll({ behavior: "ignoreErrors" });
   await page.goto("about:blank");
   await page.route("**/*", async (route) => {
@@ -244,14 +265,9 @@ test("a validator whose height stands still is left", async () => {
 });
 
 test("a validator that hands out old heights one by one is left", async () => {
-  const { pin } = await (await fetch(`${url}network.json`)).json();
-  const old = (height) => until(async () => {
-    const answer = await fetch(`${url}proof/finality/${height}`);
-    assert(answer.ok);
-    return { body: Buffer.from(await answer.arrayBuffer()) };
-  });
+  const { pin, heights } = await endNetwork();
   let [height, isLeft] = [0, false];
-  await among([() => isLeft ? undefined : old(++height), () => void (isLeft = true)], { pin });
+  await among([() => isLeft ? undefined : { body: heights[height++] }, () => void (isLeft = true)], { pin });
   await until(() => assert(isLeft));
   assert.equal(height, 10);
 });
