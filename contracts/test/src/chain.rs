@@ -244,11 +244,14 @@ impl Chain {
             .ask("eth_sendTransactionSync", json!([transaction]));
         self.gas = number(&receipt["gasUsed"]).to();
         let id = &receipt["transactionHash"];
-        let call = self.trace(id, json!({ "tracer": "callTracer" }));
-        let output = call.get("output").map(bytes).unwrap_or_default();
+        // The node has kept this trace: for those of `debug_traceTransaction` it runs the transaction again.
+        let call = self.node.ask("trace_transaction", json!([id]))[0].take();
+        // What a constructor gives up with stands in the place of its code.
+        let output = call["result"].get("output").or(call["result"].get("code"));
+        let output = output.map(bytes).unwrap_or_default();
         if receipt["status"] != "0x1" {
             return Err(match call["error"].as_str().unwrap() {
-                "execution reverted" => error_of(contract, &output),
+                "Reverted" => error_of(contract, &output),
                 other => other.to_owned(),
             });
         }
@@ -263,15 +266,11 @@ impl Chain {
         })
     }
 
-    fn trace(&mut self, transaction: &Json, how: Json) -> Json {
-        let params = json!([transaction, how]);
-        self.node.ask("debug_traceTransaction", params)
-    }
-
     /// Nodes do not list an account's places.
     fn note_writes(&mut self, transaction: &Json) {
         let how = json!({ "tracer": "prestateTracer", "tracerConfig": { "diffMode": true } });
-        let changed = self.trace(transaction, how);
+        let params = json!([transaction, how]);
+        let changed = self.node.ask("debug_traceTransaction", params);
         for (account, after) in changed["post"].as_object().unwrap() {
             let places = after["storage"].as_object().into_iter().flatten();
             let written = self.written.entry(address(&json!(account))).or_default();
