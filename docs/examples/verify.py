@@ -11,7 +11,7 @@ import sys
 from py_ecc.bls.g2_primitives import subgroup_check
 from py_ecc.bls.hash_to_curve import hash_to_G1
 from py_ecc.bls.point_compression import decompress_G1, decompress_G2
-from py_ecc.optimized_bls12_381 import G2, is_inf, pairing
+from py_ecc.optimized_bls12_381 import FQ12, G2, final_exponentiate, is_inf, neg, pairing
 
 DST = "BLS_SIG_BLS12381G1_XMD:SHA-256_SSWU_RO_NUL_"
 NUMBERS = {"version": "H", "shard": "I", "leader_author": "H", "epoch": "Q", "height": "Q", "leader_round": "Q",
@@ -65,7 +65,9 @@ def verify(shown, trusted_key):
     for point in (key, signature):
         require(not is_inf(point) and subgroup_check(point), "not a point of the group")
     hashed = hash_to_G1(message, DST.encode(), hashlib.sha256)
-    require(pairing(G2, signature) == pairing(key, hashed), "the signature does not verify")
+    # e(signature, G2) = e(hashed, key), with one final exponentiation for both sides.
+    quotient = pairing(neg(G2), signature, final_exponentiate=False) * pairing(key, hashed, final_exponentiate=False)
+    require(final_exponentiate(quotient) == FQ12.one(), "the signature does not verify")
 
 
 try:
