@@ -64,6 +64,8 @@ pub(crate) struct BeaconBook {
     shards: SortedMap<ShardId, Known>,
     /// All records, by the height of the first header that names them.
     records: SortedMap<Height, EpochRecord>,
+    /// Those heights, by the hashes of the records.
+    named: SortedMap<EpochRecordHash, Height>,
     /// Where committees were drawn for the next record.
     drawn: Option<Height>,
 }
@@ -78,6 +80,7 @@ impl BeaconBook {
             words: SortedMap::new(),
             shards: SortedMap::new(),
             records: SortedMap::new(),
+            named: SortedMap::new(),
             drawn: None,
         };
         for genesis in all {
@@ -122,9 +125,7 @@ impl BeaconBook {
 
     /// Whether a shard goes over to `next` exactly if the record that it has just ordered names that committee.
     pub(crate) fn obeys(&self, header: &Header, is_new: bool, next: Option<&Committee>) -> bool {
-        let named = header.epoch_record;
-        let mut records = self.records.values();
-        let record = records.find(|record| is_new && record.hash() == named);
+        let record = self.named_by(header).filter(|_| is_new);
         let key = record.and_then(|record| record.key(header.shard));
         let key = key.filter(|key| key.epoch > header.epoch);
         match (key, next) {
@@ -142,13 +143,16 @@ impl BeaconBook {
         Some(record)
     }
 
+    /// The record that a header names, if it is one of the beacon's.
+    fn named_by(&self, header: &Header) -> Option<&EpochRecord> {
+        self.records.get(self.named.get(&header.epoch_record)?)
+    }
+
     /// The records that a shard's headers name are the beacon's, and never go back. Whether this is the first header that names one.
     pub(crate) fn ordered(&mut self, header: &Header) -> Result<bool, BeaconViolation> {
         let (shard, height) = (header.shard, header.height);
         let named = header.epoch_record;
-        let mut records = self.records.values();
-        let found = records.find(|record| record.hash() == named);
-        let found = found.map(|record| record.epoch);
+        let found = self.named_by(header).map(|record| record.epoch);
         let known = self.shards.get_mut(&shard);
         let known = known.ok_or(BeaconViolation::Registry)?;
         if found < known.ordered || (found.is_none() && named != EpochRecordHash::ZERO) {
@@ -289,6 +293,7 @@ impl BeaconBook {
             return Ok(());
         }
         self.records.insert(header.height, now.clone());
+        self.named.insert(header.epoch_record, header.height);
         self.drawn = None;
         let follows = before.is_none_or(|before| {
             now.epoch.0 == before.epoch.0 + 1 && now.origin.previous == before.hash()
