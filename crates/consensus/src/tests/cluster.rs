@@ -32,6 +32,8 @@ struct Plan {
     /// Of 100 steps, how many restart somebody.
     restarts: usize,
     mutation: Option<Mutation>,
+    /// Whether everything that comes out is hashed.
+    traced: bool,
 }
 
 const CALM: Plan = Plan {
@@ -44,6 +46,7 @@ const CALM: Plan = Plan {
     silent: 0,
     restarts: 0,
     mutation: None,
+    traced: false,
 };
 
 #[derive(Clone)]
@@ -77,7 +80,7 @@ struct Cluster {
     queue: Vec<(usize, Message)>,
     now: Timestamp,
     rng: ChaCha8Rng,
-    /// Hash of everything that came out.
+    /// Hash of everything that came out, if the plan asks for it.
     trace: [u8; 32],
 }
 
@@ -190,11 +193,12 @@ impl Cluster {
 
     fn carry_out(&mut self, node: usize, out: Vec<Effect>) {
         for effect in out {
-            let text = format!("{node} {effect:?}");
-            self.trace = Blake3::new(DomainTag::CoinSeed)
-                .chain(self.trace)
-                .chain(text)
-                .finish();
+            if self.plan.traced {
+                self.trace = Blake3::new(DomainTag::CoinSeed)
+                    .chain(self.trace)
+                    .chain(format!("{node} {effect:?}"))
+                    .finish();
+            }
             match effect {
                 Effect::Store(block) => self.store(node, block),
                 Effect::Propose(proposal) => {
@@ -486,6 +490,7 @@ fn same_inputs_same_effects() {
         liars: 1,
         restarts: 1,
         steps: 2_000,
+        traced: true,
         ..CALM
     };
     let first = Cluster::new(plan).run().trace;
