@@ -6,6 +6,8 @@ use quorate_sim::{
     run_seed, run_seeds,
 };
 
+use crate::shared::passed;
+
 /// Seeds within which a defect must be noticed.
 const SEEDS: u64 = 50;
 
@@ -58,9 +60,7 @@ fn caught(options: &SimOptions) -> Cause {
         driver_fault: None,
         ..options.clone()
     };
-    if let Err(failure) = run_seed(&sound, seed) {
-        panic!("{defect:?} is not why it fails: {failure}");
-    }
+    passed(&sound, seed);
     println!("{defect:?}: seed {seed}: {}: {cause}", cause.name());
     cause
 }
@@ -103,8 +103,8 @@ fn a_certificate_below_the_quorum_forks() {
 
 #[test]
 fn a_slot_judged_by_one_twin_forks() {
-    for leading in [Leading::Drawn, Leading::All] {
-        let cause = with_mutation(Mutation::SkipPerTwin, liar(leading));
+    for (leading, seed) in [(Leading::Drawn, 1), (Leading::All, 0)] {
+        let cause = with_mutation(Mutation::SkipPerTwin, from_seed(seed, liar(leading)));
         assert!(is_fork(&cause), "{leading:?}: {cause:?}");
     }
 }
@@ -126,7 +126,8 @@ fn an_anchor_one_round_too_early_forks() {
 
 #[test]
 fn garbage_collected_by_the_own_round_forks() {
-    let cause = with_mutation(Mutation::GarbageByOwnRound, SimOptions::new(4, 0..SEEDS));
+    let world = from_seed(2, SimOptions::new(4, 0..SEEDS));
+    let cause = with_mutation(Mutation::GarbageByOwnRound, world);
     assert!(is_fork(&cause), "{cause:?}");
 }
 
@@ -149,7 +150,7 @@ fn without_suspicion_two_liars_flood_the_others() {
         behaviours: Some(vec![Behaviour::Colluding; 2]),
         ..SimOptions::new(7, 0..SEEDS)
     };
-    let cause = with_mutation(Mutation::NobodySuspected, options);
+    let cause = with_mutation(Mutation::NobodySuspected, from_seed(1, options));
     assert!(
         matches!(cause, Cause::Safety(Violation::Flooded { .. })),
         "{cause:?}"
@@ -273,7 +274,8 @@ fn a_state_whose_chunks_nobody_verified_is_refused() {
 
 #[test]
 fn a_validator_that_does_not_ask_after_its_disk_was_lost_equivocates() {
-    let cause = with_fault(DriverFault::NoGuard, SimOptions::new(4, 0..SEEDS));
+    let world = from_seed(2, SimOptions::new(4, 0..SEEDS));
+    let cause = with_fault(DriverFault::NoGuard, world);
     assert!(
         matches!(
             cause,

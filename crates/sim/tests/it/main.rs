@@ -9,4 +9,5 @@ mod model_agreement;
 mod model_commit;
 mod networks;
 mod schedulers;
+mod shared;
 mod worlds;
