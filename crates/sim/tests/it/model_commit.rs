@@ -48,6 +48,8 @@ use quorate_consensus::Leading;
 use stateright::{Checker, HasDiscoveries, Model, Property};
 use views::{Adjust, Outcome};
 
+use crate::shared::Shared;
+
 /// A model with its limits.
 struct World {
     limits: Limits,
@@ -83,7 +85,7 @@ impl World {
         let all = cfg!(not(debug_assertions));
         let outcome = views::explore(&self.limits, self.adjust, &state.dag, all);
         let mut known = self.outcomes.lock().expect("no panic while locked");
-        known.insert(state.key.clone(), outcome);
+        known.insert(state.key, outcome);
         outcome
     }
 
@@ -107,9 +109,7 @@ impl Model for World {
     }
 
     fn next_state(&self, state: &State, layer: Layer) -> Option<State> {
-        let mut dag = state.dag.clone();
-        dag.layers.push(layer);
-        Some(self.state(dag))
+        Some(self.state(state.dag.with(layer)))
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
@@ -140,9 +140,18 @@ impl Model for World {
     }
 }
 
-/// Explores all of a world. Returns how many states there are, and which properties do not hold: promises that are broken,
-/// and things that should happen sometimes and do not.
-fn explore(world: World) -> (usize, BTreeSet<&'static str>) {
+/// What there is in a world.
+#[derive(Clone)]
+struct Explored {
+    states: usize,
+    /// Properties that do not hold: promises that are broken, and things that should happen sometimes and do not.
+    failed: BTreeSet<&'static str>,
+    /// A DAG on which one view decides directly what another decides by an anchor.
+    both_ways: Option<Dag>,
+}
+
+/// Explores all of a world.
+fn explore(world: World) -> Explored {
     let checker = world
         .checker()
         .finish_when(HasDiscoveries::AnyFailures)
@@ -156,7 +165,18 @@ fn explore(world: World) -> (usize, BTreeSet<&'static str>) {
             failed.insert(property.name);
         }
     }
-    (checker.unique_state_count(), failed)
+    let both_ways = checker.discovery("directly and by an anchor");
+    Explored {
+        states: checker.unique_state_count(),
+        failed,
+        both_ways: both_ways.map(|path| path.last_state().dag.clone()),
+    }
+}
+
+/// The same, with engines in which nothing is broken.
+fn explore_sound(limits: Limits) -> Explored {
+    static EXPLORED: Shared<Limits, Explored> = Shared::new();
+    EXPLORED.get(limits, || explore(World::new(limits, |_| {})))
 }
 
 const fn limits(leading: Leading, wave: u8, leader: u16, liar: u16) -> Limits {
@@ -177,7 +197,7 @@ const WHO: [(u16, u16); 3] = [(0, 1), (0, 0), (3, 3)];
 fn sound(leading: Leading, wave: u8) -> [usize; 3] {
     WHO.map(|(leader, liar)| {
         let limits = limits(leading, wave, leader, liar);
-        let (states, failed) = explore(World::new(limits, |_| {}));
+        let Explored { states, failed, .. } = explore_sound(limits);
         // Who is honest has no second block.
         let expected = if leader == liar {
             BTreeSet::new()
@@ -204,17 +224,19 @@ fn where_every_slot_leads_all_agree() {
     assert_eq!(sound(Leading::All, 4), [247, 9_128, 9_128]);
 }
 
-/// All states of a world, whatever engines make of them.
-fn states(world: &World) -> BTreeMap<Key, State> {
-    let mut found = BTreeMap::new();
+/// All states of a world, whatever engines make of them, depth first.
+fn states(world: &World) -> impl Iterator<Item = State> {
+    let mut found = BTreeSet::new();
     let mut open = world.init_states();
-    while let Some(state) = open.pop() {
-        if !found.contains_key(&state.key) {
-            open.extend(world.next_states(&state));
-            found.insert(state.key.clone(), state);
+    std::iter::from_fn(move || {
+        while let Some(state) = open.pop() {
+            if found.insert(state.key) {
+                open.extend(world.next_states(&state));
+                return Some(state);
+            }
         }
-    }
-    found
+        None
+    })
 }
 
 /// Only by which way a decision was made may they differ: a block that stands for others has other parents, and a narrow
@@ -229,16 +251,20 @@ fn whichever_block_stands_for_its_label_the_same_follows() {
     ] {
         let first = limits(leading, 4, leader, liar);
         // Their outcomes are those of `sound`.
-        let found = states(&World::new(first, |_| {}));
+        let world = World::new(first, |_| {});
+        let found: BTreeSet<Key> = states(&world).map(|state| state.key).collect();
         assert!(found.len() > 100, "{}", found.len());
         // Where every slot leads there are ten times as many states.
         let is_short = leading == Leading::All && cfg!(debug_assertions);
         for stand_in in all.into_iter().skip(if is_short { 2 } else { 0 }) {
             let world = World::new(Limits { stand_in, ..first }, |_| {});
-            let other = states(&world);
-            assert!(found.keys().eq(other.keys()), "{stand_in:?}");
-            let mut outcomes = other.values().map(|state| world.outcome(state));
-            assert!(outcomes.all(|outcome| !outcome.disagree && !outcome.stuck));
+            let mut other = BTreeSet::new();
+            for state in states(&world) {
+                let outcome = world.outcome(&state);
+                assert!(!outcome.disagree && !outcome.stuck, "{stand_in:?}");
+                other.insert(state.key);
+            }
+            assert!(found == other, "{stand_in:?}");
         }
     }
 }

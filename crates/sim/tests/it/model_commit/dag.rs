@@ -7,8 +7,9 @@
 //! two blocks of one author and round with one label are interchangeable in whatever is built on them, so one is kept: the
 //! first of them, or any other, by [`StandIn`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
+use std::sync::Arc;
 
 use quorate_consensus::Leading;
 
@@ -27,7 +28,7 @@ pub(crate) enum StandIn {
 }
 
 /// What is explored.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Limits {
     /// w.
     pub(crate) wave: u8,
@@ -61,14 +62,29 @@ impl Limits {
 }
 
 /// A block.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Node {
     pub(crate) author: u16,
     /// What matters of it: a block of the slot, by number from 1, that it supports, or is; from the certify round on
     /// a set of them.
     pub(crate) label: u8,
+    parents: [Option<u8>; MEMBERS as usize],
+}
+
+impl Node {
+    fn new(author: u16, label: u8, parents: &[usize]) -> Self {
+        let parent = |at| Some(u8::try_from(*parents.get(at)?).expect("layers are small"));
+        Self {
+            author,
+            label,
+            parents: std::array::from_fn(parent),
+        }
+    }
+
     /// Positions in the layer below, in stored order.
-    pub(crate) parents: Vec<usize>,
+    pub(crate) fn parents(self) -> impl Iterator<Item = usize> {
+        self.parents.into_iter().flatten().map(usize::from)
+    }
 }
 
 /// The blocks of a round, ascending by author and label.
@@ -77,20 +93,20 @@ pub(crate) type Layer = Vec<Node>;
 /// A DAG; the layer at position i is round i + 1.
 #[derive(Clone, Debug)]
 pub(crate) struct Dag {
-    pub(crate) layers: Vec<Layer>,
+    pub(crate) layers: Vec<Arc<[Node]>>,
 }
 
 /// All that the future of a DAG depends on.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct Key {
     rounds: usize,
-    /// Author and label of the last round's blocks.
-    last: Vec<(u16, u8)>,
+    /// By author, the labels of the last round's blocks: one bit for each.
+    last: [u16; MEMBERS as usize],
     /// Of the vote round: how many authors support none; each block of the slot, or seal it; and all but that block. Known once
     /// the round is past.
-    votes: Option<[usize; 5]>,
+    votes: Option<[u32; 5]>,
     /// How many authors certify each block of the slot, likewise.
-    certificates: Option<[usize; 2]>,
+    certificates: Option<[u32; 2]>,
 }
 
 impl Dag {
@@ -100,14 +116,19 @@ impl Dag {
         for author in 0..MEMBERS {
             let is_leader = author == limits.leader;
             let twins = 1 + u8::from(is_leader && author == limits.liar);
-            layer.extend((0..twins).map(|twin| Node {
-                author,
-                label: if is_leader { twin + 1 } else { 0 },
-                parents: Vec::new(),
-            }));
+            let label = |twin| if is_leader { twin + 1 } else { 0 };
+            layer.extend((0..twins).map(|twin| Node::new(author, label(twin), &[])));
         }
-        let layers = vec![layer];
+        let layers = vec![layer.into()];
         Self { layers }
+    }
+
+    /// The same with one more round.
+    pub(crate) fn with(&self, layer: Layer) -> Self {
+        let layers = self.layers.iter().cloned().chain([layer.into()]);
+        Self {
+            layers: layers.collect(),
+        }
     }
 
     /// The last round.
@@ -115,7 +136,7 @@ impl Dag {
         self.layers.len()
     }
 
-    pub(crate) fn last(&self) -> &Layer {
+    pub(crate) fn last(&self) -> &[Node] {
         self.layers.last().expect("there is a round 1")
     }
 
@@ -152,12 +173,7 @@ impl Dag {
                 StandIn::Last => count - 1,
                 StandIn::Mixed(seed) => seed * mixed % count,
             };
-            let parents = lists[at].clone();
-            Node {
-                author,
-                label,
-                parents,
-            }
+            Node::new(author, label, &lists[at])
         };
         by_label.into_iter().map(stand_in).collect()
     }
@@ -203,7 +219,10 @@ impl Dag {
 
     /// What tells this DAG from others.
     pub(crate) fn key(&self, limits: &Limits) -> Key {
-        let last = self.last().iter();
+        let mut last = [0; MEMBERS as usize];
+        for node in self.last() {
+            last[usize::from(node.author)] |= 1 << node.label;
+        }
         // What a label of the vote round says of the blocks of the slot.
         let votes: [&dyn Fn(u8) -> bool; 5] = match limits.leading {
             Leading::Drawn => [
@@ -222,13 +241,14 @@ impl Dag {
             ],
         };
         let past = |round: usize| (self.rounds() > round).then(|| &self.layers[round - 1]);
-        let count = |layer: &Layer, wanted: &dyn Fn(u8) -> bool| {
+        let count = |layer: &[Node], wanted: &dyn Fn(u8) -> bool| {
             let nodes = layer.iter().filter(|node| wanted(node.label));
-            nodes.map(|node| node.author).collect::<BTreeSet<_>>().len()
+            let authors = nodes.fold(0u8, |authors, node| authors | 1 << node.author);
+            authors.count_ones()
         };
         Key {
             rounds: self.rounds(),
-            last: last.map(|node| (node.author, node.label)).collect(),
+            last,
             votes: past(limits.vote_round()).map(|layer| votes.map(|vote| count(layer, vote))),
             certificates: past(limits.certify_round())
                 .map(|layer| [1, 2].map(|twin| count(layer, &|label| label & twin != 0))),
@@ -261,7 +281,7 @@ fn subsets(nodes: &[Node]) -> Vec<Layer> {
     let members = |set: usize| {
         let nodes = nodes.iter().enumerate();
         let nodes = nodes.filter(move |(at, _)| set >> at & 1 == 1);
-        nodes.map(|(_, node)| node.clone()).collect()
+        nodes.map(|(_, node)| *node).collect()
     };
     (1..1 << nodes.len()).map(members).collect()
 }

@@ -1,17 +1,18 @@
 //! The commit rule broken in one place at a time: agreement must be seen to fail.
 
 use quorate_consensus::{Leading, Mutation, Options};
+use stateright::Model;
 
 use super::views::Adjust;
-use super::{Limits, QUORUM, World, explore, limits};
+use super::{Limits, QUORUM, World, explore, limits, states};
 
 fn assert_found(adjust: Adjust, limits: impl Fn(Leading, u8) -> Limits) {
     for (leading, wave) in [(Leading::Drawn, 4), (Leading::Drawn, 5), (Leading::All, 4)] {
-        let (_, failed) = explore(World::new(limits(leading, wave), adjust));
-        assert!(
-            failed.contains("agreement"),
-            "{leading:?}, w = {wave}: {failed:?}"
-        );
+        // The checker would go on for long after the first state that shows it.
+        let world = World::new(limits(leading, wave), adjust);
+        let agrees = world.property("agreement").condition;
+        let is_found = states(&world).any(|state| !agrees(&world, &state));
+        assert!(is_found, "{leading:?}, w = {wave}");
     }
 }
 
@@ -44,6 +45,6 @@ fn an_anchor_too_early_is_found() {
 #[test]
 fn a_vote_between_twins_is_found() {
     let adjust = |options: &mut Options| options.mutation = Some(Mutation::VoteBetweenTwins);
-    let (_, failed) = explore(World::new(limits(Leading::All, 4, 0, 0), adjust));
+    let failed = explore(World::new(limits(Leading::All, 4, 0, 0), adjust)).failed;
     assert!(failed.contains("agreement"), "{failed:?}");
 }

@@ -5,7 +5,7 @@
 //! order mattered there would be two states for one set. Blocks come after their parents, as an engine accepts them no
 //! sooner; the coins of the slot and of its anchor come at any time.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Mutex;
 
@@ -15,7 +15,7 @@ use stateright::{Checker, Model, Property};
 
 use super::dag::{Dag, Limits};
 use super::views::{Blocks, Decided, View, companies};
-use super::{World, limits};
+use super::{explore_sound, limits};
 
 /// All blocks of a DAG, each with the set of its parents, and who is named where.
 struct Orders {
@@ -23,8 +23,8 @@ struct Orders {
     blocks: Blocks,
     flat: Vec<(VerifiedBlock, u64)>,
     anchor: (usize, u16),
-    /// The sets of blocks and coins that were met.
-    sets: Mutex<BTreeSet<u64>>,
+    /// The sets of blocks and coins that were met, and what is decided of each in the order of rounds, coins last.
+    sets: Mutex<BTreeMap<u64, Option<Decided>>>,
 }
 
 #[derive(Clone, Debug)]
@@ -80,7 +80,7 @@ impl Orders {
             blocks,
             flat,
             anchor,
-            sets: Mutex::new(BTreeSet::from([0])),
+            sets: Mutex::default(),
         }
     }
 
@@ -135,11 +135,8 @@ impl Model for Orders {
         let mut order = state.order.clone();
         order.push(at);
         let (decided, twins) = self.replay(&order);
-        let held = state.held | 1 << at;
-        let mut sets = self.sets.lock().expect("no panic while locked");
-        sets.insert(held);
         Some(State {
-            held,
+            held: state.held | 1 << at,
             decided,
             twins,
             order,
@@ -150,24 +147,23 @@ impl Model for Orders {
         vec![Property::always(
             "decisions stay, and all are alike",
             |orders: &Self, state: &State| {
-                // The order of rounds, coins last.
                 let all = 0..orders.flat.len() + 2;
                 let sorted = all.clone().filter(|at| state.held >> at & 1 == 1);
                 let sorted: Vec<usize> = sorted.collect();
-                let decided = orders.replay(&sorted).0;
+                let mut sets = orders.sets.lock().expect("no panic while locked");
+                let decided = sets.entry(state.held);
+                let decided = decided.or_insert_with(|| orders.replay(&sorted).0);
                 // A liar's second block counts once another one references it, and where every slot leads it may be what decides.
                 let waits = orders.limits.leading == Leading::All && sorted.len() < all.len();
-                decided == state.decided || waits && (decided.is_none() || state.decided.is_none())
+                *decided == state.decided || waits && (decided.is_none() || state.decided.is_none())
             },
         )]
     }
 }
 
-/// A DAG on which what is wanted was found, in every order: numbers of states and of sets.
-fn every_order(limits: Limits, wanted: &'static str) -> (usize, usize) {
-    let checker = World::new(limits, |_| {}).checker().spawn_bfs().join();
-    let path = checker.discovery(wanted).expect("it happens");
-    let dag = &path.last_state().dag;
+/// A DAG on which the slot is decided directly and by an anchor, in every order: numbers of states and of sets.
+fn every_order(limits: Limits) -> (usize, usize) {
+    let dag = &explore_sound(limits).both_ways.expect("it happens");
     let author = dag.last()[0].author;
     let checker = Orders::new(limits, dag, author)
         .checker()
@@ -181,9 +177,9 @@ fn every_order(limits: Limits, wanted: &'static str) -> (usize, usize) {
 #[test]
 fn decisions_are_a_function_of_the_set() {
     let drawn = limits(Leading::Drawn, 4, 0, 0);
-    let found = every_order(drawn, "directly and by an anchor");
+    let found = every_order(drawn);
     assert_eq!(found, (5_916, 1_676));
     let all = limits(Leading::All, 4, 0, 0);
-    let found = every_order(all, "directly and by an anchor");
+    let found = every_order(all);
     assert_eq!(found, (6_508, 1_572));
 }

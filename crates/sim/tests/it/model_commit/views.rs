@@ -14,6 +14,9 @@ use super::dag::{Dag, Limits, MEMBERS, QUORUM};
 /// Far more rounds than are explored: garbage collection has no part in this model.
 const GC_DEPTH: u64 = 64;
 
+/// Few DAGs have more blocks.
+const BLOCKS_MOSTLY: usize = 48;
+
 /// Changes the options of the engines under test.
 pub(crate) type Adjust = fn(&mut Options);
 
@@ -46,6 +49,8 @@ pub(crate) struct View {
     /// The blocks it accepted, in order.
     pub(crate) stored: Vec<BlockRef>,
     commit: Option<(Vec<BlockRef>, u64)>,
+    /// Effects that are not noted yet.
+    out: Vec<Effect>,
 }
 
 impl View {
@@ -64,19 +69,19 @@ impl View {
         let engine = Consensus::new(committee.clone(), ValidatorIndex(0), options, None);
         Self {
             engine,
-            stored: Vec::new(),
+            stored: Vec::with_capacity(BLOCKS_MOSTLY),
             commit: None,
+            out: Vec::new(),
         }
     }
 
-    fn note(&mut self, out: Vec<Effect>) {
-        for effect in out {
+    fn note(&mut self) {
+        for effect in self.out.drain(..) {
             match effect {
                 Effect::Store(block) => self.stored.push(block.reference()),
-                Effect::Commit(commit) => {
+                Effect::Commit(commit) if self.commit.is_none() => {
                     let blocks = commit.blocks.iter().map(|block| block.reference());
-                    let output = (blocks.collect(), commit.timestamp_ms);
-                    self.commit.get_or_insert(output);
+                    self.commit = Some((blocks.collect(), commit.timestamp_ms));
                 }
                 _ => {}
             }
@@ -86,19 +91,17 @@ impl View {
     pub(crate) fn take<'a>(&mut self, blocks: impl IntoIterator<Item = &'a VerifiedBlock>) {
         for block in blocks {
             let (source, block) = (Source::Peer(block.author()), block.clone());
-            let mut out = Vec::new();
             self.engine
-                .step(Timestamp(0), Input::Block { source, block }, &mut out);
-            self.note(out);
+                .step(Timestamp(0), Input::Block { source, block }, &mut self.out);
+            self.note();
         }
     }
 
     pub(crate) fn coin(&mut self, round: usize, author: u16) {
-        let mut out = Vec::new();
         let author = ValidatorIndex(author);
         self.engine
-            .inject_leaders(Round(round as u64), &[author], &mut out);
-        self.note(out);
+            .inject_leaders(Round(round as u64), &[author], &mut self.out);
+        self.note();
     }
 
     /// What it decided about the slot, and whether directly.
@@ -129,14 +132,10 @@ impl Blocks {
             .collect();
         let mut layers: Vec<Vec<VerifiedBlock>> = Vec::new();
         for (below, layer) in dag.layers.iter().enumerate() {
-            let made = (0u8..).zip(layer).map(|(nonce, node)| {
+            let made = (0u8..).zip(layer.iter()).map(|(nonce, node)| {
                 let author = usize::from(node.author);
                 let parents: Vec<BlockRef> = match layers.last() {
-                    Some(last) => node
-                        .parents
-                        .iter()
-                        .map(|at| last[*at].reference())
-                        .collect(),
+                    Some(last) => node.parents().map(|at| last[at].reference()).collect(),
                     None => own_first(&genesis, author),
                 };
                 let round = Round(below as u64 + 1);
@@ -173,8 +172,8 @@ impl Blocks {
         let mut past = vec![company.iter().copied().collect::<BTreeSet<usize>>()];
         for layer in dag.layers.iter().skip(1).rev() {
             let above = past.last().expect("begun with one");
-            let parents = above.iter().flat_map(|at| layer[*at].parents.iter());
-            past.push(parents.copied().collect());
+            let parents = above.iter().flat_map(|at| layer[*at].parents());
+            past.push(parents.collect());
         }
         past.reverse();
         past
