@@ -10,24 +10,39 @@ mod scheduler;
 use quorate_consensus::Leading;
 use scheduler::{Hostile, Leaders, Setting};
 
-/// Rounds of every run.
-const ROUNDS: u64 = 2_000;
+use crate::shared::Shared;
 
-fn run(size: u16, wave: u8, leaders: Leaders) -> Hostile {
-    run_with(Leading::Drawn, size, wave, leaders)
+/// Rounds of the runs in the picture, and of others that cost little.
+const ROUNDS: u64 = 2_000;
+/// Rounds of the rest: many times as many as garbage collection keeps.
+const FEWER_ROUNDS: u64 = 1_000;
+
+const COIN: Leaders = Leaders::Coin { seed: 7 };
+
+/// By round, how many leaders all members had committed.
+fn history(setting: Setting, rounds: u64) -> Vec<u64> {
+    static HISTORIES: Shared<(Setting, u64), Vec<u64>> = Shared::new();
+    HISTORIES.get((setting, rounds), || {
+        let mut world = Hostile::new(setting);
+        for _ in 0..rounds {
+            world.round();
+        }
+        assert!(world.all_arrives(), "delayed, not lost: {setting:?}");
+        world.history()
+    })
 }
 
-fn run_with(leading: Leading, size: u16, wave: u8, leaders: Leaders) -> Hostile {
-    let mut world = Hostile::new(Setting {
+fn committed(setting: Setting, rounds: u64) -> u64 {
+    *history(setting, rounds).last().expect("there are rounds")
+}
+
+const fn drawn(size: u16, wave: u8, leaders: Leaders) -> Setting {
+    Setting {
         size,
         wave,
         leaders,
-        leading,
-    });
-    for _ in 0..ROUNDS {
-        world.round();
+        leading: Leading::Drawn,
     }
-    world
 }
 
 /// Each member leaves the blocks of the f latest leaders out of its own block. That keeps the votes of a wave w = f + 3
@@ -35,23 +50,25 @@ fn run_with(leading: Leading, size: u16, wave: u8, leaders: Leaders) -> Hostile 
 #[test]
 fn known_leaders_never_commit() {
     for (size, wave) in [(4, 4), (7, 5)] {
-        let world = run(size, wave, Leaders::RoundRobin);
-        assert_eq!(world.committed(), 0, "n = {size}, w = {wave}");
-        assert!(world.all_arrives(), "delayed, not lost");
+        let committed = committed(drawn(size, wave, Leaders::RoundRobin), ROUNDS);
+        assert_eq!(committed, 0, "n = {size}, w = {wave}");
     }
 }
 
 /// The same committees, the same scheduler, and only the leaders unknown until it is too late.
 #[test]
 fn the_coin_commits_more_than_every_third_round() {
-    for (size, wave) in [(4, 4), (4, 5), (7, 5), (10, 5)] {
-        let world = run(size, wave, Leaders::Coin { seed: 7 });
-        let committed = world.committed();
+    for (size, wave, rounds) in [
+        (4, 4, ROUNDS),
+        (4, 5, ROUNDS),
+        (7, 5, ROUNDS),
+        (10, 5, FEWER_ROUNDS),
+    ] {
+        let committed = committed(drawn(size, wave, COIN), rounds);
         assert!(
-            committed * 3 >= ROUNDS,
-            "n = {size}, w = {wave}: {committed} of {ROUNDS} rounds"
+            committed * 3 >= rounds,
+            "n = {size}, w = {wave}: {committed} of {rounds} rounds"
         );
-        assert!(world.all_arrives());
     }
 }
 
@@ -60,25 +77,22 @@ fn the_coin_commits_more_than_every_third_round() {
 #[test]
 fn every_round_is_committed_where_all_lead() {
     for (size, wave) in [(4, 4), (4, 5), (7, 5), (10, 5)] {
-        let world = run_with(Leading::All, size, wave, Leaders::Coin { seed: 7 });
-        let committed = world.committed();
+        let setting = Setting {
+            leading: Leading::All,
+            ..drawn(size, wave, COIN)
+        };
+        let committed = committed(setting, FEWER_ROUNDS);
         assert!(
-            committed + 50 >= ROUNDS,
-            "n = {size}, w = {wave}: {committed} of {ROUNDS} rounds"
+            committed + 25 >= FEWER_ROUNDS,
+            "n = {size}, w = {wave}: {committed} of {FEWER_ROUNDS} rounds"
         );
-        assert!(world.all_arrives());
     }
 }
 
 /// Without the scheduler's delays known leaders do commit: it is the delays that stop them.
 #[test]
 fn known_leaders_commit_while_nobody_is_hostile() {
-    let mut world = Hostile::new(Setting {
-        size: 4,
-        wave: 5,
-        leaders: Leaders::RoundRobin,
-        leading: Leading::Drawn,
-    });
+    let mut world = Hostile::new(drawn(4, 5, Leaders::RoundRobin));
     world.be_kind();
     for _ in 0..100 {
         world.round();
@@ -89,14 +103,17 @@ fn known_leaders_commit_while_nobody_is_hostile() {
 #[test]
 fn the_picture_in_the_documentation_is_of_these_runs() {
     let lines = [
-        ("round-robin, n = 7, w = 5", run(7, 5, Leaders::RoundRobin)),
-        ("coin, n = 7, w = 5", run(7, 5, Leaders::Coin { seed: 7 })),
-        ("round-robin, n = 4, w = 4", run(4, 4, Leaders::RoundRobin)),
-        ("coin, n = 4, w = 5", run(4, 5, Leaders::Coin { seed: 7 })),
+        (
+            "round-robin, n = 7, w = 5",
+            drawn(7, 5, Leaders::RoundRobin),
+        ),
+        ("coin, n = 7, w = 5", drawn(7, 5, COIN)),
+        (
+            "round-robin, n = 4, w = 4",
+            drawn(4, 4, Leaders::RoundRobin),
+        ),
+        ("coin, n = 4, w = 5", drawn(4, 5, COIN)),
     ];
-    let lines: Vec<_> = lines
-        .iter()
-        .map(|(name, world)| (*name, world.history()))
-        .collect();
+    let lines = lines.map(|(name, setting)| (name, history(setting, ROUNDS)));
     plot::compare_or_rewrite(&plot::svg(&lines, ROUNDS));
 }

@@ -17,7 +17,7 @@ pub(crate) enum Leaders {
     Coin { seed: u64 },
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Setting {
     pub(crate) size: u16,
     pub(crate) wave: u8,
