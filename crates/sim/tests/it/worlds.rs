@@ -47,8 +47,8 @@ fn four_validators_keep_all_promises() {
 #[test]
 fn seven_validators_keep_all_promises() {
     run(&SimOptions::new(7, 0..9));
-    // Later seeds that notice defects which those do not.
-    for seed in [14, 18] {
+    // Later seeds that notice defects which those do not, and the first with the real cryptography.
+    for seed in [14, 18, 19] {
         run(&SimOptions::new(7, seed..seed + 1));
     }
 }
