@@ -208,31 +208,24 @@ impl Members {
     fn refusal(&self, bytes: &[u8]) -> Option<DealingError> {
         let open = vec![None; self.parameters.lanes()];
         let verdict = self.validate(&open, bytes).err();
-        let right = roots(&self.parameters, bytes, &Sequential).unwrap_or_default();
-        let mut wrong = right.clone();
-        wrong.reverse();
-        let short = wrong.get(1..).unwrap_or_default();
-        let others: [(&[u8], &dyn Parallel); 3] = [
-            (&right, &Sequential),
-            (&wrong, &Other::Backwards),
-            (short, &Other::Threads),
-        ];
-        for (given, parallel) in others {
-            assert_eq!(self.refusals_on(parallel, &[(bytes, given)]), [verdict]);
+        if let Some(right) = roots(&self.parameters, bytes, &Sequential) {
+            let mut wrong = right.clone();
+            wrong.reverse();
+            for given in [&right, &wrong, &wrong[1..].to_vec()] {
+                assert_eq!(self.refusals(&[(bytes, given)]), [verdict]);
+            }
+        }
+        for parallel in [Other::Threads, Other::Backwards] {
+            let (parameters, recipients) = (&self.parameters, &self.recipients);
+            let other =
+                Dealing::validate(parameters, &CONTEXT, recipients, &open, bytes, &parallel);
+            assert_eq!(other.err(), verdict);
         }
         verdict
     }
 
     /// The verdicts on several dealings with what may be their roots.
     fn refusals(&self, dealings: &[(&[u8], &[u8])]) -> Vec<Option<DealingError>> {
-        self.refusals_on(&Sequential, dealings)
-    }
-
-    fn refusals_on(
-        &self,
-        parallel: &dyn Parallel,
-        dealings: &[(&[u8], &[u8])],
-    ) -> Vec<Option<DealingError>> {
         let open = vec![None; self.parameters.lanes()];
         let candidates = dealings.iter().map(|(bytes, roots)| Candidate {
             context: &CONTEXT,
@@ -242,7 +235,7 @@ impl Members {
         });
         let candidates: Vec<_> = candidates.collect();
         let (parameters, recipients) = (&self.parameters, &self.recipients);
-        let verdicts = Dealing::validate_all(parameters, recipients, &candidates, parallel);
+        let verdicts = Dealing::validate_all(parameters, recipients, &candidates, &Sequential);
         verdicts.into_iter().map(Result::err).collect()
     }
 
