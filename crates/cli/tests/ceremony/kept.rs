@@ -1,4 +1,4 @@
-//! Files that take seconds to make, and that several tests begin with. The tests in `offline` take this file in by its path.
+//! Files that take seconds to make, and that several tests begin with. The tests in `offline` and `network` take this file in by its path.
 
 use std::fs::Permissions;
 use std::path::{Path, PathBuf};

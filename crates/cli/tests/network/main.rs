@@ -20,6 +20,8 @@ mod feeder;
 mod fork;
 mod handover;
 mod invented;
+#[path = "../ceremony/kept.rs"]
+mod kept;
 mod kill;
 mod layout;
 mod liar;
