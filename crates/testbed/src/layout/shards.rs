@@ -37,11 +37,10 @@ impl Pace {
         turn_length: 1000,
         stall_epochs: 3,
     };
-    /// Nobody joins or leaves, and whoever is silent is missed soon. Each epoch of a loss waits out its turn, which is about twice what
-    /// a hand-over takes.
+    /// Nobody joins or leaves, and whoever is silent is missed soon.
     pub(crate) const FAST: Self = Self {
         epoch_length: 60,
-        turn_length: 120,
+        turn_length: 200,
         stall_epochs: 2,
     };
 }
