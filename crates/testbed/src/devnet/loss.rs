@@ -2,7 +2,7 @@
 //! have kept, and that is all that people do. The beacon finds a committee that goes on.
 
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
 use quorate_console::beacon::BeaconState;
@@ -14,6 +14,9 @@ use quorate_types::{Network as Shards, ShardId};
 use crate::layout::{Network, ValidatorFiles};
 use crate::ports::{KEEP_EVERY, keep_ports};
 use crate::process::Committee;
+
+/// How long a committee may take from the record that names it until the beacon hears it.
+const BEGINNING: Duration = Duration::from_secs(300);
 
 /// What is lost, and how far its recovery is.
 pub(super) struct Loss {
@@ -42,6 +45,7 @@ enum Step {
     /// The beacon's record names another one, whose term begins with this height.
     Named {
         first: u64,
+        since: Instant,
     },
     Over,
 }
@@ -121,6 +125,13 @@ impl Loss {
                 None => Ok(None),
             };
         }
+        if matches!(self.step, Step::Named { since, .. } if since.elapsed() > BEGINNING) {
+            let seconds = BEGINNING.as_secs();
+            let error = anyhow!(
+                "{seconds} s after shard {shard} got another committee, the beacon does not hear it, or not all of it answers: see the logs of its validators (--keep)"
+            );
+            return Err(Failure::new(Kind::NothingCommitted, error));
+        }
         let Some(state) = self.ask().await else {
             return Ok(None);
         };
@@ -143,13 +154,14 @@ impl Loss {
                 }
                 let record = state.record.record();
                 let first = record.key(shard).map_or(0, |key| key.first.0);
-                self.step = Step::Named { first };
+                let since = Instant::now();
+                self.step = Step::Named { first, since };
                 let last = first.saturating_sub(1);
                 format!(
                     "epoch {newest}: shard {shard} goes on above height {last} with another committee"
                 )
             }
-            (Step::Named { first }, _)
+            (Step::Named { first, .. }, _)
                 if is_heard(known, first) && committee.do_all_answer().await =>
             {
                 self.step = Step::Over;
