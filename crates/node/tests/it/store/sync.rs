@@ -13,29 +13,12 @@ use super::past::stopped;
 
 /// Heights between two points at which others can join.
 pub(super) const POINT_HEIGHTS: u64 = 128;
-/// Rounds that a validator may catch up with one peer before it has heard the next.
-const CAUGHT_UP: u64 = 100;
+/// Heights that are missed: more than the configuration's limit.
+pub(super) const MISSED: u64 = 450;
 
-/// Lets these go on to a point at which agreement has long forgotten whoever has stopped before. Gives its height.
-pub(super) async fn leave_behind(committee: &Committee, seats: &[Seat]) -> u64 {
-    let left = seats[0].status().await;
-    let round = left.highest_round().max(left.own_round());
-    let far = round + committee.genesis.rule.gc_depth + CAUGHT_UP;
-    let mut point = (left.certified_height() + 1).next_multiple_of(POINT_HEIGHTS);
-    loop {
-        reach(seats, point).await;
-        if seats[0].header(point).await.leader_round.0 > far {
-            return point;
-        }
-        point += POINT_HEIGHTS;
-    }
-}
-
-/// Starts the last validator, which lets itself be `limit` heights behind, and learns from its peers that they are further ahead.
-pub(super) async fn start_behind(committee: &Committee, limit: u64) {
-    let mut config = committee.config(3);
-    config.sync.behind_heights = limit;
-    let mut seat = committee.start_with(config, 3).await;
+/// Starts the last validator, which learns from its peers that it is too far behind.
+pub(super) async fn start_behind(committee: &Committee) {
+    let mut seat = committee.start(3).await;
     let ended = seat.node.wait().await;
     assert!(
         matches!(
@@ -78,7 +61,7 @@ async fn a_validator_that_missed_everything_joins_and_is_needed() {
     seats[0].submit(vec![1; 100]).await.unwrap();
     let limit = committee.config(3).sync.behind_heights;
     reach(&seats, limit + POINT_HEIGHTS).await;
-    start_behind(&committee, limit).await;
+    start_behind(&committee).await;
     seats.push(committee.join(3).await);
     let joined_at = seats[3].certified().await;
     assert!(joined_at >= 256, "{joined_at}");
@@ -194,8 +177,8 @@ async fn a_validator_that_fell_behind_keeps_what_it_had() {
     let away = seats.pop().unwrap();
     let known = away.certified().await;
     away.node.shutdown().await.unwrap();
-    let point = leave_behind(&committee, &seats).await;
-    start_behind(&committee, 1).await;
+    reach(&seats, known + MISSED).await;
+    start_behind(&committee).await;
     seats.push(committee.join(3).await);
     let height = seats[0].certified().await + 20;
     reach(&seats, height).await;
@@ -209,7 +192,7 @@ async fn a_validator_that_fell_behind_keeps_what_it_had() {
     assert!(seats[3].lowest_receipts().await > known);
     assert_eq!(seats[3].outcome(paid).await.unwrap(), paid_at);
     // Across the gap that is closed.
-    for height in [1, known, known + 1, point, point + 1] {
+    for height in [1, known, known + 1, known + MISSED] {
         let proved = seats[3].proved(&committee.genesis, height).await.unwrap();
         assert_eq!(proved, seats[0].header(height).await);
     }

@@ -8,7 +8,7 @@ use quorate_types::Execution;
 
 use super::committee::{Committee, stop_all, until, until_settled};
 use super::database::tables_in;
-use super::sync::{leave_behind, reach, start_behind};
+use super::sync::{MISSED, reach, start_behind};
 
 /// More transfers than wait while blocks are made.
 const WAITING: u64 = 40;
@@ -131,9 +131,7 @@ async fn what_only_forgotten_blocks_carry_goes_on_after_a_join() {
     })
     .await;
     unheard.node.shutdown().await.unwrap();
-    let point = leave_behind(&committee, &members).await;
-    // After a restart they offer their checkpoints, which may lie a few heights above a point.
-    reach(&members, point + 30).await;
+    reach(&members, members[0].certified().await + MISSED).await;
     stop_all(members).await;
 
     let committee = committee.calm();
@@ -141,7 +139,7 @@ async fn what_only_forgotten_blocks_carry_goes_on_after_a_join() {
     for index in 0..3 {
         members.push(committee.start(index).await);
     }
-    start_behind(&committee, 1).await;
+    start_behind(&committee).await;
     members.push(committee.join(3).await);
     until_settled(&members, 5).await;
     for member in &members {
