@@ -173,16 +173,17 @@ fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
 }
 
 #[test]
-fn four_hand_over_to_seven_and_they_to_five() {
+fn four_hand_over_to_seven_and_they_to_five_and_those_refresh() {
     let (desk, four) = first_key();
     let key = verified(&desk, &four.transcript, &[])["group_key"].clone();
     let seven = hand_over(&desk, &four, 7, "seven", 1);
     let five = hand_over(&desk, &seven, 5, "five", 1);
-    let last = verified(&desk, &five.transcript, &["--previous", &seven.transcript]);
+    let fresh = hand_over(&desk, &five, 5, "fresh", 2);
+    let last = verified(&desk, &fresh.transcript, &["--previous", &five.transcript]);
     assert_eq!(last["group_key"], key);
     // A transcript does not follow one that is two steps back.
-    let verify = ["ceremony", "transcript", "verify", &five.transcript];
-    let skipped = desk.run(&[&verify[..], &["--previous", &four.transcript]].concat());
+    let verify = ["ceremony", "transcript", "verify", &fresh.transcript];
+    let skipped = desk.run(&[&verify[..], &["--previous", &seven.transcript]].concat());
     skipped.fails(5, &["does not follow"]);
 }
 
@@ -262,8 +263,7 @@ fn after_a_resharing_old_keys_go_in_any_order_and_the_new_share_by_no_slip() {
     };
     recover("m0/joined").ok();
     old.shares[0] = "m0/joined/share.json".into();
-    // A refresh, each step of which is taken twice.
-    let new = hand_over(&desk, &old, 4, "next", 2);
+    let new = hand_over(&desk, &old, 4, "next", 1);
 
     let erase_share = || {
         let erase = [
