@@ -167,7 +167,7 @@ impl Trust {
         let verified = self.key.verify(certificate);
         verified.map_err(|error| {
             let Some([own, other]) = self.other_shard(&error) else {
-                return unverified("certificate", error);
+                return self.unverified(error);
             };
             let error = anyhow!(
                 "the endpoint answers for {other} of this network, and {} is for {own}: give the genesis file of {other}, or an \
@@ -176,6 +176,19 @@ impl Trust {
             );
             Failure::new(Kind::Unverified, error)
         })
+    }
+
+    /// The failure for a certificate that does not verify. One of another chain is more often a mix-up than a lie.
+    fn unverified(&self, error: LightError) -> Failure {
+        let is_other_chain = matches!(error, LightError::WrongChain { .. });
+        let failure = unverified("certificate", error);
+        if !is_other_chain {
+            return failure;
+        }
+        failure.advise(format!(
+            "The key is that of {}. Are both of the chain that you mean? $QUORATE_GENESIS or $QUORATE_ENDPOINT may be left from another one.",
+            self.source
+        ))
     }
 
     /// For people: the key's chain and the header's, if it has failed because that is another one of the same network.

@@ -3,10 +3,11 @@
 use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::output;
+use quorate_console::tell;
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
 use quorate_settlement::{Holds, Status};
-use quorate_types::{Account, AccountId, AssetId, EntryKey, Height};
+use quorate_types::{Account, AccountId, AssetId, EntryKey, Height, IdentityKey};
 use serde::Serialize;
 
 use super::entry::{Entry, entry};
@@ -286,6 +287,13 @@ async fn show(
         }
     };
     output::print(json, &shown, text)?;
+    if !json && !shown.exists {
+        // People mix up the two values of 64 digits that `keys show` prints.
+        let owned = AccountId::derive(&IdentityKey(id.0), 0);
+        if let Ok((Some(_), _)) = read_free(&client, &trust, &owned).await {
+            tell!("that is the public key of an owner: its account is {owned}");
+        }
+    }
     Ok(())
 }
 

@@ -166,7 +166,7 @@ async fn verify(
     let verified = verified
         .with_context(|| {
             let file = file.display();
-            format!("{file} does not verify: it is forged or damaged, or of another chain")
+            format!("{file} does not verify with the key of {source}: it is forged or damaged, or of another chain")
         })
         .or_fail(Kind::Unverified)?;
     let head = verified.head().head();
@@ -193,5 +193,7 @@ fn no_proof(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
         let length = bytes.len();
         return anyhow!("{name} is cut off at byte {length}, or damaged: get it again");
     }
-    anyhow!(error).context(format!("{name} is no file of `quorate proof get`"))
+    anyhow!(error).context(format!(
+        "{name} is damaged, or no file of `quorate proof get`"
+    ))
 }

@@ -313,7 +313,8 @@ pub(crate) async fn carry_out(
                 _ => failure,
             };
             let body = &signed.transaction.body;
-            return Err(rejection::explain(failure, &client, &trust, body, from_key).await);
+            let explained = rejection::explain(failure, &client, &trust, body, from_key, signing);
+            return Err(explained.await);
         }
         Err(failure) => return Err(failure),
     };

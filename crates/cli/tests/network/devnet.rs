@@ -240,6 +240,22 @@ async fn the_operators_commands_answer_with_proof() {
         "{}",
         String::from_utf8_lossy(&fooled.stderr)
     );
+    // Whoever has left a variable from another network is told which file it names.
+    let proof = stranger.path("final.proof").display().to_string();
+    let get = ["proof", "get", "finality", "--out", &proof];
+    json(&finished(
+        &[&get[..], &["--json", "--endpoint", &endpoint]].concat(),
+    ));
+    for command in [&["certificate", "show"][..], &["proof", "verify", &proof]] {
+        let at = ["--endpoint", &endpoint, "--genesis", &other];
+        let fooled = finished(&[command, &at].concat());
+        let told = String::from_utf8_lossy(&fooled.stderr);
+        assert_eq!(fooled.status.code(), Some(5), "{told}");
+        assert!(
+            told.contains(&format!("the genesis file {other}")),
+            "{told}"
+        );
+    }
 }
 
 /// A devnet that runs until something ends it.
@@ -372,16 +388,22 @@ async fn ctrl_c_during_a_key_ceremony_leaves_no_files() {
     for command in [&["devnet"][..], &["bench", "bank"]] {
         let folder = TempDir::new().unwrap();
         let mut process = quorate(command);
-        process.env("TMPDIR", folder.path()).stderr(Stdio::null());
-        let mut process = process.spawn().unwrap();
+        process.env("TMPDIR", folder.path()).stderr(Stdio::piped());
+        let process = process.spawn().unwrap();
         let made = || std::fs::read_dir(folder.path()).unwrap().flatten();
         let log = "validator-3/ceremony.log";
         let has_begun = async || made().any(|network| network.path().join(log).exists());
         until("the key ceremony", String::new, has_begun).await;
         let own = Pid::from_raw(process.id().try_into().unwrap());
         kill(own, Signal::SIGINT).unwrap();
-        let ended = process.wait().unwrap();
+        let output = process.wait_with_output().unwrap();
+        let (ended, told) = (output.status, String::from_utf8_lossy(&output.stderr));
         assert_eq!(ended.signal(), Some(Signal::SIGINT as i32), "{command:?}");
+        assert_eq!(
+            told.contains("--keep leaves"),
+            command == ["devnet"],
+            "{told}"
+        );
         assert_eq!(made().count(), 0, "{command:?}");
     }
 }

@@ -1,12 +1,15 @@
 //! Payments: the first to somebody, one with witnesses, and one whose validator starts again.
 
+use std::path::Path;
+
 use curve25519_dalek::edwards::CompressedEdwardsY;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_console::shell::quoted;
 use quorate_types::{AccountId, IdentityKey};
 use serde_json::Value;
 
-use crate::committee::{Committee, ended, finished, telling};
+use crate::committee::{Committee, ended, finished, telling, typed};
 
 /// The first sub-account of an owner whose id looks like a public key, and that id.
 fn like_a_key(owner: &str) -> (u32, String) {
@@ -60,7 +63,18 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     assert!(told.contains(&format!("--to-new {owner}")), "{told}");
     let (code, told) = tx(&["transfer", "--to", account, "--amount", "7"], &payer);
     assert_eq!(code, Some(10), "{told}");
-    assert!(told.contains("--to-new"), "{told}");
+    assert!(told.contains("--to-new PUBLIC-KEY"), "{told}");
+    assert!(told.contains("Never give --to-new this id"), "{told}");
+    // What a payer without an account is told to run gets as far as the chain, which wants its price.
+    let unopened = ["transfer", "--sub", "3", "--to", account, "--amount", "7"];
+    let (code, told) = tx(&unopened, &newcomer);
+    assert_eq!(code, Some(10), "{told}");
+    let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
+    let exports = format!("PATH={}", quoted(programs));
+    let opened = typed(&exports, told.lines().last().unwrap());
+    let told = String::from_utf8_lossy(&opened.stderr);
+    assert_eq!(opened.status.code(), Some(10), "{told}");
+    assert!(told.contains(&format!("--to-new {owner}:3")), "{told}");
 
     let pay = ["transfer", "--to-new", owner, "--amount", "7"];
     let (code, told) = tx(&pay, &payer);
@@ -71,6 +85,12 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let shown = finished(&[&show[..], &[&endpoint, "--genesis", &genesis]].concat());
     let shown: Value = serde_json::from_slice(&shown.stdout).unwrap();
     assert_eq!(shown["free"][0]["atoms"], "7");
+    let mixed_up = finished(&["account", "show", owner, "--endpoint", &endpoint]);
+    let told = String::from_utf8_lossy(&mixed_up.stderr);
+    assert!(
+        told.contains(&format!("its account is {account}")),
+        "{told}"
+    );
     let (code, told) = tx(&pay, &payer);
     assert_eq!(code, Some(10), "{told}");
     assert!(told.contains(&format!("--to {account}")), "{told}");

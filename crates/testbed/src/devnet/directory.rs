@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
 use quorate_console::failure::{Failure, Kind};
+use quorate_console::tell;
 use tempfile::TempDir;
 
 /// A directory that stays, or one that goes away with this.
@@ -37,6 +38,9 @@ impl Directory {
         if keep {
             return Ok(Self::Given(directory.path().to_owned()));
         }
+        tell!(
+            "this network's files, its genesis too, are removed when it ends: --keep leaves them"
+        );
         Ok(Self::Temporary(directory))
     }
 

@@ -1,6 +1,6 @@
 //! Why a payment is rejected: an account is not there, or has too little.
 
-use std::ffi::OsStr;
+use std::ffi::OsString;
 use std::path::Path;
 
 use quorate_console::client::Client;
@@ -9,6 +9,7 @@ use quorate_console::shell;
 use quorate_console::trust::Trust;
 use quorate_types::{Account, AccountId, Body, IdentityKey, RejectCode};
 
+use crate::args::SigningArgs;
 use crate::commands::account;
 
 /// Adds to a rejection what the certified state says of the accounts that the transaction names.
@@ -18,6 +19,7 @@ pub(super) async fn explain(
     trust: &Trust,
     body: &Body,
     from_key: &Path,
+    signing: &SigningArgs,
 ) -> Failure {
     let (from, to) = match body {
         Body::Transfer { from, to, .. } => (from, Some(*to)),
@@ -45,11 +47,10 @@ pub(super) async fn explain(
         read.is_ok_and(|(account, _)| account.is_none())
     };
     if absent(from).await {
-        let open = ["tx", "create-account", "--from-key"].map(OsStr::new);
-        let open = shell::command(open.into_iter().chain([from_key.as_os_str()]));
+        let open = open_command(from_key, signing, client.endpoint());
         return failure
             .context(format!("the paying account {from} does not exist yet"))
-            .advise(format!("Open it (--sub as in this payment):\n  {open}"));
+            .advise(format!("Open it:\n  {open}"));
     }
     let Some(to) = to else { return failure };
     match (body, absent(&to).await) {
@@ -71,10 +72,35 @@ pub(super) async fn explain(
     failure
         .context(format!("the account to be paid, {to}, does not exist"))
         .advise(
-            "This payment opens it, with the owner's public key:\n  --to-new PUBLIC-KEY instead of --to\n\
-             Where accounts have no price, its owner can too:\n  quorate tx create-account --from-key KEYSTORE"
+            "Check its digits. If they are right, ask its owner for the `public key` of `quorate keys show`, and open it by paying with\n  \
+             --to-new PUBLIC-KEY instead of --to\n\
+             Never give --to-new this id: nobody could spend the payment. Where accounts have no price, its owner can open it too:\n  \
+             quorate tx create-account --from-key KEYSTORE"
                 .to_owned(),
         )
+}
+
+/// The command that opens the payer's account, on the chain that it has tried to pay on.
+fn open_command(from_key: &Path, signing: &SigningArgs, endpoint: &str) -> String {
+    let sub = (signing.sub != 0).then(|| signing.sub.to_string());
+    let flags: [(&str, Option<OsString>); 5] = [
+        ("--from-key", Some(from_key.into())),
+        ("--sub", sub.map(Into::into)),
+        (
+            "--passphrase-file",
+            signing.passphrase.file().map(Into::into),
+        ),
+        ("--genesis", signing.trust.genesis.as_ref().map(Into::into)),
+        ("--endpoint", Some(endpoint.into())),
+    ];
+    let given = flags
+        .into_iter()
+        .filter_map(|(flag, value)| Some([flag.into(), value?]));
+    shell::command(
+        ["tx".into(), "create-account".into()]
+            .into_iter()
+            .chain(given.flatten()),
+    )
 }
 
 pub(crate) fn is_rejected_with(failure: &Failure, code: RejectCode) -> bool {
