@@ -98,9 +98,9 @@ pub const KEYS: &[Key] = &[
     ),
     key(
         "pacing.rest_interval_ms",
-        "an idle chain makes blocks only when its newest commit is so old, or a round of randomness is due; 0 goes on at the idle \
-         interval. So do markets, beacons, and chains with `refresh_heights` or a change of the committee under way: they count \
-         heights. The same at all members, or it saves nothing",
+        "if not 0, an idle chain makes blocks only when its newest commit is so old, or a round of randomness is due. Markets, \
+         beacons, and chains with `refresh_heights` or a change of the committee under way never rest: they count heights. Give all \
+         members the same, or it saves nothing",
     ),
     key(
         "sync.behind_heights",
