@@ -241,6 +241,9 @@ impl Client {
             }
             (Some(ErrorReason::PoolFull | ErrorReason::NotReady), _) => "; try again in a moment",
             (Some(ErrorReason::NoLedger), _) => "; is this the endpoint of the right shard?",
+            (Some(ErrorReason::TransactionUnknown), _) => {
+                "; check the id, and that this is the payer's shard. It may have happened all the same: do not pay anew"
+            }
             (Some(ErrorReason::CeremonyIncomplete), _) => {
                 "; `quorate ceremony explain` says what it waits for"
             }

@@ -178,7 +178,7 @@ impl Trust {
         })
     }
 
-    /// The failure for a certificate that does not verify. One of another chain is more often a mix-up than a lie.
+    /// The failure for a certificate that does not verify, which after a mix-up says whose word the key is.
     fn unverified(&self, error: LightError) -> Failure {
         let is_other_chain = matches!(error, LightError::WrongChain { .. });
         let failure = unverified("certificate", error);
@@ -216,10 +216,14 @@ impl Trust {
     }
 }
 
-/// The failure for something that does not verify.
+/// The failure for something that does not verify. What is of another chain is more often a mix-up than a lie.
 pub fn unverified(what: &str, error: LightError) -> Failure {
-    let error = anyhow!(error).context(format!(
-        "the {what} does not verify: do not trust this endpoint"
-    ));
+    let verdict = match error {
+        LightError::WrongChain { .. } | LightError::WrongNetwork { .. } => {
+            "endpoint and key are of different chains"
+        }
+        _ => "do not trust this endpoint",
+    };
+    let error = anyhow!(error).context(format!("the {what} does not verify: {verdict}"));
     Failure::new(Kind::Unverified, error)
 }

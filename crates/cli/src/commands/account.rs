@@ -288,13 +288,17 @@ async fn show(
     };
     output::print(json, &shown, text)?;
     if !json && !shown.exists {
-        // People mix up the two values of 64 digits that `keys show` prints.
-        let owned = AccountId::derive(&IdentityKey(id.0), 0);
+        let owned = meant_by_key(id);
         if let Ok((Some(_), _)) = read_free(&client, &trust, &owned).await {
             tell!("that is the public key of an owner: its account is {owned}");
         }
     }
     Ok(())
+}
+
+/// The account that is meant if its owner's public key stands for an id: people mix up the two values of 64 digits that `keys show` prints.
+pub(super) fn meant_by_key(id: AccountId) -> AccountId {
+    AccountId::derive(&IdentityKey(id.0), 0)
 }
 
 fn text(shown: &Shown) -> String {

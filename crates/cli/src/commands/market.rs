@@ -9,10 +9,9 @@ use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::trust::Trust;
 use quorate_settlement::{Account, Body, BudgetKey, Operation, SignedOperation, Signer};
-use quorate_types::{
-    AccountId, Decode, DomainTag, Encode, EntryKey, IdentityKey, Round, TransactionId,
-};
+use quorate_types::{AccountId, Decode, DomainTag, Encode, EntryKey, Round, TransactionId};
 
+use super::account::meant_by_key;
 use super::entry::entry;
 use super::run::Stop;
 use super::transaction::{self, Handed, Shown, Signed, Witnesses, dependencies};
@@ -115,8 +114,7 @@ impl Market {
         let mut seen = Seen::new(id, account(id).await?);
         let Some(other) = other else { return Ok(seen) };
         if account(other).await?.is_none() {
-            // People mix up the two values of 64 digits that `keys show` prints.
-            let owned = AccountId::derive(&IdentityKey(other.0), 0);
+            let owned = meant_by_key(other);
             seen.other = account(owned)
                 .await?
                 .map_or(Other::Absent, |_| Other::Owns(owned));

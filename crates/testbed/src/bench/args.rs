@@ -201,7 +201,7 @@ pub struct BenchArgs {
     /// Also show where blocks wait, from a client to the certificate. That slows validators down a little.
     #[arg(long)]
     pub(crate) trace: bool,
-    /// After a refusal a connection sends nothing for as long as the validator advises; what falls due meanwhile counts as unsent.
+    /// After a refusal a connection sends nothing for as long as the validator advises; what falls due meanwhile counts as not sent in time.
     #[arg(long)]
     pub(crate) heed_advice: bool,
 }

@@ -296,7 +296,7 @@ fn text(report: &Report) -> String {
         (
             "load",
             format!(
-                "{} transactions a second offered, {:.0} committed, {} refused, {} unsent",
+                "{} transactions a second offered, {:.0} committed, {} refused, {} not sent in time",
                 grouped(report.offered_tps),
                 report.committed_tps,
                 grouped(report.refused),

@@ -175,7 +175,7 @@ fn text(report: &Report) -> String {
         (
             "not taken",
             format!(
-                "{} refused, {} unsent, {} lost",
+                "{} refused, {} not sent in time, {} lost",
                 measured.refused, measured.unsent, measured.failed
             ),
         ),

@@ -215,7 +215,7 @@ fn text(summary: &Summary) -> String {
         (
             "load",
             format!(
-                "{} transfers accepted in {:.1} s, {} refused, {} unsent",
+                "{} transfers accepted in {:.1} s, {} refused, {} not sent in time",
                 grouped(summary.accepted),
                 summary.seconds,
                 grouped(summary.refused),

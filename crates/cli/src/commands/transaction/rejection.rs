@@ -7,7 +7,7 @@ use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::shell;
 use quorate_console::trust::Trust;
-use quorate_types::{Account, AccountId, Body, IdentityKey, RejectCode};
+use quorate_types::{Account, AccountId, Body, RejectCode};
 
 use crate::args::SigningArgs;
 use crate::commands::account;
@@ -62,8 +62,7 @@ pub(super) async fn explain(
         (Body::OpenAccount { .. }, true) | (_, false) => return failure,
         (_, true) => {}
     }
-    // People mix up the two values of 64 digits that `keys show` prints.
-    let owned = AccountId::derive(&IdentityKey(to.0), 0);
+    let owned = account::meant_by_key(to);
     if !absent(&owned).await {
         return failure.context(format!(
             "{to} is no account but the public key of its owner: pay to the account {owned}"

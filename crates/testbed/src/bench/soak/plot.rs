@@ -7,6 +7,8 @@ use super::sample::Sample;
 const WIDTH: f64 = 720.0;
 const PANEL: f64 = 150.0;
 const LEFT: f64 = 64.0;
+/// Room for half of the last label of time.
+const RIGHT: f64 = 40.0;
 const GAP: f64 = 46.0;
 /// Parts of an axis.
 const PARTS: u8 = 4;
@@ -34,7 +36,7 @@ pub(super) fn svg(samples: &[Sample]) -> String {
         panel(&mut body, samples, quantity, top);
         top += PANEL + GAP;
     }
-    page((WIDTH + LEFT + 24.0, top), &body)
+    page((LEFT + WIDTH + RIGHT, top), &body)
 }
 
 fn panel(out: &mut String, samples: &[Sample], (title, of): Quantity, top: f64) {
