@@ -113,7 +113,7 @@ impl Consensus {
     /// [`Effect::Fetch`] or [`Effect::CombineCoin`] comes out before [`Consensus::start`].
     ///
     /// # Panics
-    /// If `options.rule` is not valid for the committee (see [`quorate_types::Genesis::validate`]) or `me` is no
+    /// If `options.rule` is valid for no genesis (see [`quorate_types::Genesis::validate`]) or `me` is no
     /// member.
     #[must_use]
     pub fn new(
@@ -127,10 +127,8 @@ impl Consensus {
             (4..=5).contains(&options.rule.wave),
             "a wave has 4 or 5 rounds"
         );
-        assert!(
-            (1..=size).contains(&options.rule.leaders),
-            "a round has 1 to n leader slots"
-        );
+        // A later committee may have fewer members than slots: each of them is drawn then (AG4).
+        assert!(options.rule.leaders >= 1, "a coin draws a slot");
         assert!(
             options.rule.gc_depth > u64::from(options.rule.wave),
             "undecided slots and their waves are kept"

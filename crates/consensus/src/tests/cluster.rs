@@ -22,7 +22,9 @@ use crate::{
 struct Plan {
     seed: u64,
     size: u16,
+    rules: RulesNumber,
     wave: u8,
+    leaders: u16,
     gc_depth: u64,
     steps: usize,
     /// The last validators that send different blocks to different peers.
@@ -39,7 +41,9 @@ struct Plan {
 const CALM: Plan = Plan {
     seed: 1,
     size: 4,
+    rules: RulesNumber::NEWEST,
     wave: 5,
+    leaders: 2,
     gc_depth: 16,
     steps: 6_000,
     liars: 0,
@@ -88,10 +92,10 @@ impl Cluster {
     fn new(plan: Plan) -> Self {
         let committee = test_utils::committee(plan.size);
         let mut options = Options::new(
-            RulesNumber::NEWEST,
+            plan.rules,
             RuleParameters {
                 wave: plan.wave,
-                leaders: 2,
+                leaders: plan.leaders,
                 gc_depth: plan.gc_depth,
             },
         );
@@ -431,6 +435,24 @@ fn one_silent_of_four_does_not_stop_the_others() {
     };
     let (shortest, _) = Cluster::new(plan).run().agreed();
     assert!(shortest > 60, "{shortest}");
+}
+
+#[test]
+fn a_committee_that_has_shrunk_below_the_drawn_slots_goes_on() {
+    for rules in [RulesNumber::FIRST, RulesNumber::NEWEST] {
+        let plan = Plan {
+            rules,
+            leaders: CALM.size + 1,
+            steps: 2_000,
+            liars: 1,
+            ..CALM
+        };
+        let cluster = Cluster::new(plan).run();
+        let (shortest, _) = cluster.agreed();
+        assert!(shortest > 10, "{rules:?}: {shortest}");
+        let mut log = cluster.nodes[0].log.iter();
+        assert!(log.any(|logged| matches!(logged, Logged::Coin(..))));
+    }
 }
 
 #[test]
