@@ -1,4 +1,4 @@
-//! One commit's transactions applied to copies of the accounts they touch. The rules' table is in the crate's docs.
+//! One commit's transactions applied to copies of the accounts they touch. The rules are SE2.
 
 mod accounts;
 mod shards;

@@ -122,12 +122,15 @@ impl Duties<'_> {
         let Stop { shard, epoch } = proof.stop;
         let (first, _) = peers.first_key(shard).ok_or(RejectCode::NoShard)?;
         let newest = peer(self, shard).map_or(first, |key| key.epoch);
+        // The state hears of this commit's stops only at its end.
+        let ordered = self.stopped.iter().find(|stop| stop.shard == shard);
         let known = last_used(self, shard).map(|known| known.epoch);
-        if epoch < newest || known >= Some(epoch) || self.stopped.contains(&proof.stop) {
+        if epoch < newest || known.max(ordered.map(|stop| stop.epoch)) >= Some(epoch) {
             return Err(RejectCode::OtherEpoch);
         }
         once(checked)?;
         beacon.require_stopped(proof)?;
+        self.stopped.retain(|stop| stop.shard != shard);
         self.stopped.push(proof.stop);
         self.change_peers();
         Ok(())

@@ -46,6 +46,19 @@ fn certified(
     (*world.certify(header), proof)
 }
 
+/// The beacon's word that the lost shard has stopped in an epoch, as a duty.
+fn stop(world: &World, epoch: Epoch) -> Vec<u8> {
+    let stop = Stop { shard: LOST, epoch };
+    let entry = (Stop::key(LOST), &stop.to_bytes()[..]);
+    let (certificate, proof) = certified(world, ShardId::BEACON, 5, entry);
+    Duty::Stop(Box::new(StopProof {
+        certificate,
+        stop,
+        proof,
+    }))
+    .to_bytes()
+}
+
 /// One more commit of the beacon's, which is shown the seed as soon as it waits for it.
 fn pass(world: &mut World) {
     let beacon = world.ledger.beacon().unwrap();
@@ -309,6 +322,20 @@ fn nothing_more_is_taken_of_a_shard_that_has_stopped() {
 }
 
 #[test]
+fn of_two_stops_in_one_commit_the_later_epoch_counts() {
+    let world = world();
+    let genesis = &world.shards[1];
+    for ([first, second], code) in [([0, 1], None), ([1, 0], Some(RejectCode::OtherEpoch))] {
+        let blocks = [(0, first), (1, second)]
+            .map(|(author, epoch)| block(genesis, author, 1, &[stop(&world, Epoch(epoch))]));
+        let mut other = Ledger::genesis(genesis).unwrap();
+        let done = other.execute(&commit(1, blocks.into())).unwrap();
+        let used = epochs::last_used(&other.snapshot(), LOST).unwrap();
+        assert_eq!((codes(&done), used.epoch), (vec![None, code], Epoch(1)));
+    }
+}
+
+#[test]
 fn no_payment_to_it_is_admitted_until_it_has_another_key() {
     let (world, payer) = (world(), Person::new(1));
     let genesis = &world.shards[1];
@@ -361,17 +388,6 @@ fn no_payment_to_it_is_admitted_until_it_has_another_key() {
         })
     };
     let payments = [payment, atomic(LOST), atomic(OTHER)];
-    let stop = |epoch| {
-        let stop = Stop { shard: LOST, epoch };
-        let entry = (Stop::key(LOST), &stop.to_bytes()[..]);
-        let (certificate, proof) = certified(&world, ShardId::BEACON, 5, entry);
-        Duty::Stop(Box::new(StopProof {
-            certificate,
-            stop,
-            proof,
-        }))
-        .to_bytes()
-    };
     let mut record = world
         .ledger
         .beacon()
@@ -390,9 +406,9 @@ fn no_payment_to_it_is_admitted_until_it_has_another_key() {
     let (open, closed) = (RejectCode::InsufficientFree, RejectCode::ChannelFull);
     let steps = [
         (payer.sign(creation(genesis, &payer)).to_bytes(), open),
-        (stop(Epoch(0)), closed),
+        (stop(&world, Epoch(0)), closed),
         (fresh.to_bytes(), open),
-        (stop(Epoch(1)), closed),
+        (stop(&world, Epoch(1)), closed),
     ];
     let mut other = Ledger::genesis(genesis).unwrap();
     for (height, (payload, code)) in (1..).zip(steps) {
