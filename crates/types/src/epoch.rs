@@ -8,9 +8,8 @@
 //!
 //! Shards are numbered from 1, the beacon's chain being number 0: shard s stands at position s - 1.
 //!
-//! A shard whose committee did not hand over keeps its [`ShardKey`] unchanged from one record to the next. So the epoch
-//! in a [`ShardKey`] is that of the record in which the committee first stands, the one in the headers it certifies, and
-//! may be lower than the record's.
+//! A shard whose committee did not hand over keeps its [`ShardKey`] unchanged from one record to the next. The epoch
+//! in a [`ShardKey`] is the shard's own count of its committees, the one in the headers it certifies, and not the record's.
 
 use alloc::vec::Vec;
 

@@ -64,7 +64,7 @@ pub struct Genesis {
 pub struct RuleParameters {
     /// Length w of a wave in rounds: 4 or 5.
     pub wave: u8,
-    /// Slots l that a coin draws in a round: at least 1. Under rules 1 they lead.
+    /// Slots l that a coin draws in a round: at least 1, and all of a later committee that has fewer. Under rules 1 they lead.
     pub leaders: u16,
     /// G: a committed leader orders no block more than this many rounds below it.
     pub gc_depth: u64,
@@ -137,6 +137,12 @@ pub enum GenesisError {
     Name {
         /// Its length.
         found: usize,
+    },
+    /// The first epoch leaves no room for those after it.
+    #[error("the first epoch is {found}, the limit is {FIRST_EPOCH_MAX}")]
+    Epoch {
+        /// The epoch given.
+        found: Epoch,
     },
     /// w is neither 4 nor 5.
     #[error("a wave has 4 or 5 rounds, not {found}")]
@@ -211,6 +217,8 @@ pub enum GenesisError {
 const HAS_ROUNDS: u8 = 1;
 /// Least G: a wave, its anchor's wave and room for stragglers.
 const GC_DEPTH_MIN: u64 = 16;
+/// Highest first epoch, from rules 2 on: a shard's state has the beacon's words for its keys under 31 bits of their epochs.
+const FIRST_EPOCH_MAX: u64 = 1 << 30;
 
 impl Genesis {
     /// The version of the encoding without a network, under the first rules.
@@ -245,6 +253,9 @@ impl Genesis {
             return Err(GenesisError::Name {
                 found: self.name.len(),
             });
+        }
+        if self.rules != RulesNumber::FIRST && self.epoch.0 > FIRST_EPOCH_MAX {
+            return Err(GenesisError::Epoch { found: self.epoch });
         }
         self.committee()?;
         self.rule.validate(self.members.len())?;

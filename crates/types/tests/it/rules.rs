@@ -143,8 +143,16 @@ fn genesis() -> Genesis {
 fn genesis_content_is_refused_with_its_reason() {
     type Change = fn(&mut Genesis);
     const HALF: u128 = 1 << 126;
-    let cases: [(Change, Result<(), GenesisError>); 26] = [
+    let cases: [(Change, Result<(), GenesisError>); 29] = [
         (|_| {}, Ok(())),
+        (|g| (g.rules.0, g.epoch.0) = (1, u64::MAX), Ok(())),
+        (|g| (g.rules.0, g.epoch.0) = (2, 1 << 30), Ok(())),
+        (
+            |g| (g.rules.0, g.epoch.0) = (2, 1 << 31),
+            Err(GenesisError::Epoch {
+                found: Epoch(1 << 31),
+            }),
+        ),
         (|g| g.name = "n".repeat(NAME_BYTES_MAX as usize), Ok(())),
         (
             |g| g.name = "é".repeat(33),
