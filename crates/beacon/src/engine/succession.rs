@@ -139,7 +139,8 @@ impl Beacon {
     pub(super) fn tell_seats(&mut self, was_registered: impl Fn(&IdentityKey) -> bool) {
         let rules = &self.state.parameters.rules;
         let (drawn, height) = (self.next_epoch(), self.state.height.0);
-        let until = Height(height.saturating_add(rules.turn_length / 2));
+        let wait = rules.turn_length / 2;
+        let until = Height(height.saturating_add(wait));
         let quorum_per_mille = rules.quorum_per_mille;
         for shard in (1..=self.state.parameters.shards).map(ShardId) {
             // No committee will ever follow there, so none is to make a key.
@@ -153,8 +154,10 @@ impl Beacon {
                     known.drawn = drawn;
                     continue;
                 }
-                // Whoever has not made a key for a lost shard in two epochs never will.
-                let is_recent = drawn.0 < known.drawn.0.saturating_add(2);
+                // Whoever has not made a key for a lost shard in two epochs never will. But epochs can be over before those who have
+                // come may begin without the others: they get as long again as they had to wait.
+                let is_recent = drawn.0 < known.drawn.0.saturating_add(2)
+                    || height < known.until.0.saturating_add(wait);
                 if is_recent || self.successor(shard).is_some() {
                     continue;
                 }

@@ -269,6 +269,19 @@ fn a_shard_that_is_lost_at_its_turn_outlives_founders_that_never_begin() {
 }
 
 #[test]
+fn founders_may_begin_without_the_late_however_fast_other_shards_turn() {
+    let mut walk = silent();
+    walk.turn(&[2, 3], 30);
+    let first = walk.beacon.seats(SHARD).unwrap().clone();
+    let wait = walk.beacon.parameters().rules.turn_length / 2;
+    let mut heights = (40..100).step_by(10);
+    while walk.beacon.seats(SHARD) == Some(&first) {
+        walk.turn(&[2, 3], heights.next().unwrap());
+    }
+    assert_eq!(walk.height(), first.until.0 + wait);
+}
+
+#[test]
 fn two_quorums_of_founders_share_an_honest_one_whoever_is_missing() {
     let mut walk = silent_of(10);
     turn(&mut walk, 3);
