@@ -43,7 +43,7 @@ pub enum Record {
         /// Why each of its trades was refused, if it was.
         refused: Vec<Option<RejectCode>>,
     },
-    /// A batch has expired, and the chain will not come to its numbers: its trades go into another one.
+    /// A batch has expired, and the chain will never take it: its trades go into another one.
     Returned(u64),
     /// The committee of a later epoch was heard of. Batches whose ends are void by these losses are under way again.
     Term(Epoch, Losses),

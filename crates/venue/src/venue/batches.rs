@@ -2,8 +2,8 @@
 //!
 //! A batch has a number in a lane of the venue's account, so that it is executed once at most, however often it is handed in. One that
 //! expires is renewed with the same numbers and trades: a lost market goes back to rounds at which the expired form is good again, and
-//! then it must not matter which is executed. Trades go into another batch only if theirs has expired and has numbers that the chain
-//! will not come to.
+//! then it must not matter which is executed. Trades go into another batch only if theirs has expired and the chain will never take it:
+//! it does not come to its numbers, or has lost an account that it names.
 
 use quorate_settlement::{
     Body, Fill, Operation, SignedOperation, Signer, fills_of, limits::FILLS_MAX,
@@ -83,8 +83,11 @@ impl Venue {
             .zip(0..)
             .filter(|(batch, _)| batch.valid_until < round);
         let late: Vec<(Batched, u64)> = late.map(|(batch, place)| (batch.clone(), place)).collect();
+        let mut is_in_line = true;
         for (batch, place) in late {
-            if (batch.sequence, batch.batch) == (numbers.0 + place, numbers.1 + place) {
+            is_in_line &= (batch.sequence, batch.batch) == (numbers.0 + place, numbers.1 + place)
+                && batch.trades.iter().all(|trade| self.has_accounts(*trade));
+            if is_in_line {
                 if usize::try_from(place).is_ok_and(|place| place < BATCHES_MAX) {
                     self.renew(batch);
                 }
@@ -99,6 +102,18 @@ impl Venue {
         if self.waiting() == 0 && at >= self.ended {
             self.next = Some(numbers);
         }
+    }
+
+    /// Whether the market has both accounts of a trade. A loss can take one away, and validators take no batch whose signatures they
+    /// cannot verify.
+    fn has_accounts(&self, trade: u64) -> bool {
+        let (Some(market), Some(due)) = (self.market(), self.state.due.get(&trade)) else {
+            return false;
+        };
+        let orders = [&due.fill.buy.order, &due.fill.sell.order];
+        orders
+            .iter()
+            .all(|it| market.account(&it.account).is_some())
     }
 
     fn renew(&mut self, mut batch: Batched) {
@@ -138,10 +153,13 @@ impl Venue {
         let most = usize::try_from(FILLS_MAX).unwrap_or(1);
         while let Some((sequence, batch)) = self.next
             && self.state.batches.len() < BATCHES_MAX
-            && !self.state.loose.is_empty()
-            && (self.waiting() < BATCHES_SMALL || self.state.loose.len() >= most)
         {
-            let trades: Vec<u64> = self.state.loose.iter().take(most).copied().collect();
+            let loose = self.state.loose.iter().copied();
+            let trades = loose.filter(|trade| self.has_accounts(*trade));
+            let trades: Vec<u64> = trades.take(most).collect();
+            if trades.is_empty() || (trades.len() < most && self.waiting() >= BATCHES_SMALL) {
+                break;
+            }
             let batched = self.sign(Batched {
                 batch,
                 sequence,

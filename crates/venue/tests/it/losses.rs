@@ -1,12 +1,12 @@
 //! The market is lost, and goes on below what the venue has reported.
 
-use quorate_settlement::SignedOperation;
+use quorate_settlement::{Body, SignedOperation};
 use quorate_types::{Decode, Encode, Outcome, RejectCode};
-use quorate_venue::State;
 use quorate_venue::limits::{BATCH_ROUNDS, BATCHES_MAX};
 use quorate_venue::message::{Channel, FillShown, Request, Stage, tell};
+use quorate_venue::{Manner, State};
 
-use super::world::{ADA, BOB, ONE, World};
+use super::world::{ADA, BOB, DOLLAR, LATECOMER, ONE, World};
 
 /// A trade that is certified. Gives its batch.
 fn certified(world: &mut World) -> SignedOperation {
@@ -131,6 +131,54 @@ fn trades_behind_a_batch_that_is_forgotten_get_other_numbers() {
     let again = world.effects().batches;
     world.settle(&again[0]);
     assert_eq!(world.held(ADA), held + 1);
+}
+
+#[test]
+fn an_account_that_is_lost_holds_up_its_own_trades_alone() {
+    let mut world = World::new();
+    let (held, kept) = (world.held(ADA), world.keep());
+    let come = |world: &mut World| {
+        world.open(LATECOMER);
+        world.grant(LATECOMER, 10_000 * DOLLAR).unwrap();
+        world.end_block();
+        world.see();
+    };
+    come(&mut world);
+    for (who, lots) in [(BOB, -2), (LATECOMER, 1), (ADA, 1)] {
+        world.place(who, lots, 2_000, Manner::Limit).unwrap();
+    }
+    let both = world.effects().batches.remove(0);
+    let (id, outcome) = world.order(&both);
+    world.venue.settle(id, world.next(), &outcome);
+    world.end_block();
+    world.see();
+    world.effects();
+    certified(&mut world);
+
+    // No validator takes the first batch now, nor the one behind it.
+    world.turn(Some(kept));
+    (0..BATCH_ROUNDS + 10).for_each(|_| world.end_block());
+    world.see();
+    let again = world.effects().batches;
+    let Body::FillBatch { fills, .. } = &again[0].operation.body else {
+        panic!("{again:?}");
+    };
+    let buyers: Vec<_> = fills.iter().map(|fill| fill.buy.order.account).collect();
+    assert_eq!((again.len(), buyers), (1, vec![world.id(ADA); 2]));
+    let (id, outcome) = world.order(&again[0]);
+    world.venue.settle(id, world.next(), &outcome);
+    world.end_block();
+    world.effects();
+    world.crash(0);
+    world.see();
+    certified(&mut world);
+    assert_eq!(world.held(ADA), held + 3);
+
+    come(&mut world);
+    let last = world.effects().batches;
+    world.settle(&last[0]);
+    assert_eq!(world.held(LATECOMER), 1);
+    assert_eq!(world.venue.state().trades_under_way(), 0);
 }
 
 #[test]

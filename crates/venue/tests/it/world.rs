@@ -1,4 +1,4 @@
-//! A market with a perpetual and four accounts: a venue, two makers or takers with lines there, and somebody who trades elsewhere.
+//! A market with a perpetual and four accounts: a venue, two makers or takers with lines there, and somebody who trades elsewhere. A fifth may come.
 
 use quorate_crypto::{IdentitySecret, identity};
 use quorate_margin::Terms;
@@ -27,6 +27,7 @@ pub(crate) const VENUE: usize = 0;
 pub(crate) const ADA: usize = 1;
 pub(crate) const BOB: usize = 2;
 const OUTSIDER: usize = 3;
+pub(crate) const LATECOMER: usize = 4;
 
 /// Stamps of the setting, and real signatures of orders and batches.
 struct Either;
@@ -66,7 +67,7 @@ pub(crate) struct World {
 impl World {
     pub(crate) fn new() -> Self {
         let setting = Setting::default();
-        let keys: Vec<_> = (1..=4)
+        let keys: Vec<_> = (1..=5)
             .map(|seed| IdentitySecret::from_bytes(&[seed; 32]))
             .collect();
         let disk = MemoryDisk::new();
@@ -91,15 +92,7 @@ impl World {
         let listing = listing_of(PERPETUAL, ETH_FEED, Terms::Perpetual);
         let listing = world.setting.list(listing);
         world.ask(&[], listing).unwrap();
-        for who in 0..4 {
-            let owner = world.keys[who].public();
-            let number = who.try_into().unwrap();
-            let deposit = world
-                .setting
-                .deposit(number, owner, QUOTE, 1_000_000 * DOLLAR);
-            world.ask(&[], deposit).unwrap();
-            world.post(who, 500_000 * DOLLAR);
-        }
+        (0..LATECOMER).for_each(|who| world.open(who));
         // Whoever trades elsewhere too holds what nobody here has on the other side.
         let leg = Leg {
             instrument: PERPETUAL,
@@ -118,8 +111,12 @@ impl World {
         AccountId::derive(&self.keys[who].public(), 0)
     }
 
-    fn post(&mut self, who: usize, amount: u128) {
-        let asset = QUOTE;
+    /// Opens the next account, with collateral.
+    pub(crate) fn open(&mut self, who: usize) {
+        let (number, owner) = (who.try_into().unwrap(), self.keys[who].public());
+        let (asset, amount) = (QUOTE, 500_000 * DOLLAR);
+        let deposit = self.setting.deposit(number, owner, asset, 2 * amount);
+        self.ask(&[], deposit).unwrap();
         self.ask(&[who], Body::Post { asset, amount }).unwrap();
     }
 
@@ -236,7 +233,7 @@ impl World {
     }
 
     pub(crate) fn view(&self) -> View {
-        let clients = [VENUE, ADA, BOB].map(|who| self.id(who));
+        let clients = [VENUE, ADA, BOB, LATECOMER].map(|who| self.id(who));
         let concerns = |key: &EntryKey| match key {
             EntryKey::Account(id) => clients.contains(id),
             EntryKey::Budget(BudgetKey { account, .. }) => clients.contains(account),
