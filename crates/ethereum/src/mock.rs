@@ -253,7 +253,11 @@ impl Mock {
     /// The newest final block's root, and what beacon nodes answer to who starts from it.
     #[must_use]
     pub fn bootstrap(&self) -> (Hash32, LightClientBootstrap) {
-        let slot = self.final_slot();
+        self.bootstrap_at(self.final_slot())
+    }
+
+    /// The same of any final slot.
+    fn bootstrap_at(&self, slot: u64) -> (Hash32, LightClientBootstrap) {
         let block = self.block(slot, &Hash32::ZERO);
         let path = merkle::path(&block.state, 22).into_iter();
         let root = BeaconHeader::from(&block.header.beacon).root();

@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_ethereum::Client as Known;
 use quorate_ethereum::api::{LightClientUpdate, SyncCommittee};
+use quorate_ethereum::{BeaconHeader, Client as Known};
 use quorate_files::config::Log;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_settlement::{Body, Ethereum, SignedOperation};
@@ -109,8 +109,7 @@ impl Carrier {
         before: &Known,
         news: &LightClientUpdate,
     ) -> Result<(), Failure> {
-        let period = forks.period(news.signature_slot.0);
-        let committee = self.committee(period).await.or_fail(Kind::Endpoint)?;
+        let committee = self.committee(forks, news).await.or_fail(Kind::Endpoint)?;
         let update = news.to_update(forks, committee).or_fail(Kind::Endpoint)?;
         let (slot, absent) = (update.finalized.slot, update.committee.absent.len());
         let body = Body::EthereumUpdate(Box::new(update));
@@ -137,24 +136,49 @@ impl Carrier {
         Ok(())
     }
 
-    /// All keys of a period's committee. The update of the period before has them; the first period has none before it.
-    async fn committee(&mut self, period: u64) -> anyhow::Result<&SyncCommittee> {
+    /// All keys of the committee that has signed an update.
+    async fn committee(
+        &mut self,
+        forks: &EthereumForks,
+        news: &LightClientUpdate,
+    ) -> anyhow::Result<&SyncCommittee> {
+        let period = forks.period(news.signature_slot.0);
         if !self.committees.contains_key(&period) {
-            let committee = match period.checked_sub(1) {
-                Some(before) => self.beacon.update(before).await?.next_sync_committee,
-                None => {
-                    let root = self.beacon.final_root().await?;
-                    let bootstrap = self.beacon.bootstrap(&root).await?;
-                    Some(bootstrap.current_sync_committee)
-                }
-            };
-            let committee = committee.with_context(|| {
-                format!("the beacon node's update before period {period} has no next committee")
-            })?;
-            self.committees.clear();
-            self.committees.insert(period, committee);
+            let committee = self.fetch_committee(forks, period, news).await?;
+            self.committees = BTreeMap::from([(period, committee)]);
         }
         Ok(&self.committees[&period])
+    }
+
+    /// The update of the period before has them. The first period has none before it, nor has a node that began later: then they come
+    /// with a final block of the period itself.
+    async fn fetch_committee(
+        &self,
+        forks: &EthereumForks,
+        period: u64,
+        news: &LightClientUpdate,
+    ) -> anyhow::Result<SyncCommittee> {
+        let mut lacks = anyhow!("no final block of that period is served");
+        if let Some(before) = period.checked_sub(1) {
+            let update = self.beacon.update(before).await;
+            match update.map(|update| update.next_sync_committee) {
+                Ok(Some(committee)) => return Ok(committee),
+                Ok(None) => {}
+                Err(error) => lacks = error,
+            }
+        }
+        let own = BeaconHeader::from(&news.finalized_header.beacon).root();
+        let newest = self.beacon.final_root().await.ok();
+        for root in [own].into_iter().chain(newest) {
+            if let Ok(block) = self.beacon.bootstrap(&root).await
+                && forks.period(block.header.beacon.slot.0) == period
+            {
+                return Ok(block.current_sync_committee);
+            }
+        }
+        Err(lacks.context(format!(
+            "the beacon node does not show who signs in period {period}"
+        )))
     }
 
     /// Hands in what nobody signs, and waits until it is certified. Whether it did something: another relayer may have been quicker.

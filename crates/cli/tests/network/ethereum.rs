@@ -64,6 +64,8 @@ async fn deposits_on_ethereum_reach_a_market() {
     }
     committee.reach(&[0, 1, 2, 3], 1).await;
     let endpoint = committee.public(0);
+    // The relayer comes when the first committee of Ethereum sits no more.
+    (0..8).for_each(|_| ethereum.lock().unwrap().end_epoch());
     let relay = [
         "ethereum",
         "relay",

@@ -103,8 +103,11 @@ impl Nodes {
             }
             path => {
                 let asked = path.strip_prefix("beacon/light_client/bootstrap/")?;
-                let (root, bootstrap) = self.mock.bootstrap();
-                (asked == format!("0x{root}")).then(|| json!(bootstrap))?
+                let updates = self.updates.values();
+                let slots = updates.map(|update| update.finalized_header.beacon.slot.0);
+                let slots = slots.chain([self.mock.final_slot()]);
+                let mut blocks = slots.map(|slot| self.mock.bootstrap_at(slot));
+                json!(blocks.find(|(root, _)| asked == format!("0x{root}"))?.1)
             }
         };
         Some(json!({ "version": "electra", "data": data }))
