@@ -134,7 +134,7 @@ impl PeerTls {
         })
     }
 
-    /// Lets in others that the operator knows, if they are no members: who has left the committee, or is about to join it, may ask
+    /// Lets in others that are known, if they are no members: who has left the committee, or is about to join it, may ask
     /// which one sits. They count as [`PeerIdentity::is_guest`](super::PeerIdentity::is_guest).
     ///
     /// # Errors

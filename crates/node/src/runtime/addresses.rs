@@ -31,22 +31,55 @@ fn known(data_dir: &Path) -> String {
     std::fs::read_to_string(data_dir.join(ADDRESSES)).unwrap_or_default()
 }
 
+fn line(seat: &Seat) -> String {
+    format!("{} {}\n", seat.identity.to_hex(), seat.address)
+}
+
+/// The member of a line, and where it is.
+fn entry(line: &str) -> Option<(IdentityKey, &str)> {
+    let (identity, address) = line.split_once(' ')?;
+    Some((IdentityKey::from_hex(identity)?, address))
+}
+
+/// Who may ask which committee sits: whom the configuration lists, and then whom ceremonies were for, the newest first. Who has come by one
+/// is in no configuration, and must hear that the others know when it leaves.
+#[inline]
+pub(super) fn guests(config: &Config) -> impl Iterator<Item = IdentityKey> {
+    let all = config.peers.iter().cloned().chain(unlisted(config));
+    all.map(|peer| peer.identity)
+}
+
 /// Writes down where members are, for the start of their term. Those who sit until then stay known.
 #[inline]
 pub(super) fn remember(data_dir: &Path, seats: &[Seat]) -> Result<(), KeystoreError> {
-    let lines = seats.iter();
-    let lines = lines.map(|seat| format!("{} {}\n", seat.identity.to_hex(), seat.address));
-    let (mut text, known) = (lines.collect::<String>() + "\n", known(data_dir));
+    let (mut text, known) = (seats.iter().map(line).collect::<String>(), known(data_dir));
+    text.push('\n');
     let is_other = |line: &&str| {
-        let identity = line
-            .split_once(' ')
-            .and_then(|(identity, _)| IdentityKey::from_hex(identity));
-        identity.is_some_and(|identity| seats.iter().all(|seat| seat.identity != identity))
+        entry(line).is_some_and(|(identity, _)| seats.iter().all(|seat| seat.identity != identity))
     };
     for line in known.lines().filter(is_other).take(EARLIER_MAX) {
         text.extend([line, "\n"]);
     }
-    let path = data_dir.join(ADDRESSES);
+    write(data_dir, &known, &text)
+}
+
+/// Adds those who have enrolled and are not known yet, behind all others: a newcomer may not see their ceremony while it runs.
+pub(super) fn remember_enrolled<'a>(
+    data_dir: &Path,
+    seats: impl Iterator<Item = &'a Seat>,
+) -> Result<(), KeystoreError> {
+    let known = known(data_dir);
+    let is_new = |seat: &&Seat| {
+        let mut known = known.lines().filter_map(entry);
+        check_reachable(&seat.address).is_ok() && known.all(|(other, _)| other != seat.identity)
+    };
+    let room = EARLIER_MAX.saturating_sub(known.lines().count());
+    let new: String = seats.filter(is_new).take(room).map(line).collect();
+    let before = if known.is_empty() { "\n" } else { &known };
+    write(data_dir, &known, &format!("{before}{new}"))
+}
+
+fn write(data_dir: &Path, known: &str, text: &str) -> Result<(), KeystoreError> {
     if known == text {
         return Ok(());
     }
@@ -56,7 +89,7 @@ pub(super) fn remember(data_dir: &Path, seats: &[Seat]) -> Result<(), KeystoreEr
         source,
     })?;
     write_file(
-        &path,
+        &data_dir.join(ADDRESSES),
         text.as_bytes(),
         Audience::Everybody,
         Existing::Replace,
@@ -77,21 +110,22 @@ pub(super) fn came_by_itself(data_dir: &Path, committee: &Committee) -> bool {
 /// Adds the members of a committee that the configuration does not know, at the addresses that they enrolled with.
 #[inline]
 pub fn complete_peers(config: &mut Config, committee: &Committee) {
-    for line in known(&config.data_dir).lines() {
-        let Some((identity, address)) = line.split_once(' ') else {
-            continue;
-        };
-        let Some(identity) = IdentityKey::from_hex(identity) else {
-            continue;
-        };
-        let listed = config.peers.iter().any(|peer| peer.identity == identity);
-        if !listed && committee.index_of(&identity).is_some() && check_reachable(address).is_ok() {
-            config.peers.push(Peer {
-                identity,
-                address: address.to_owned(),
-            });
+    let mut members = unlisted(config);
+    members.retain(|peer| committee.index_of(&peer.identity).is_some());
+    config.peers.extend(members);
+}
+
+/// All who are known to have enrolled and whom the configuration does not list, those of the newest ceremony first.
+pub(super) fn unlisted(config: &Config) -> Vec<Peer> {
+    let mut found: Vec<Peer> = Vec::new();
+    for (identity, address) in known(&config.data_dir).lines().filter_map(entry) {
+        let mut listed = config.peers.iter().chain(&found);
+        if listed.all(|peer| peer.identity != identity) && check_reachable(address).is_ok() {
+            let address = address.to_owned();
+            found.push(Peer { identity, address });
         }
     }
+    found
 }
 
 #[cfg(test)]
@@ -101,17 +135,21 @@ mod tests {
     use super::*;
     use crate::started::tests::committee;
 
+    fn seats(committee: &Committee, address: &str) -> Vec<Seat> {
+        let seats = committee.members().iter().map(|member| Seat {
+            identity: member.identity,
+            encryption_key: EncryptionKey([0; EncryptionKey::LENGTH]),
+            address: address.into(),
+        });
+        seats.collect()
+    }
+
     #[test]
     fn who_sits_is_still_reached_when_the_next_committee_does_without_it() {
         let directory = tempfile::tempdir().unwrap();
         let (sitting, next) = (committee(1), committee(2));
         for committee in [&sitting, &next, &next] {
-            let seats = committee.members().iter().map(|member| Seat {
-                identity: member.identity,
-                encryption_key: EncryptionKey([0; EncryptionKey::LENGTH]),
-                address: "there.example:1".into(),
-            });
-            remember(directory.path(), &seats.collect::<Vec<_>>()).unwrap();
+            remember(directory.path(), &seats(committee, "there.example:1")).unwrap();
             assert!(came_by_itself(directory.path(), committee));
         }
         assert_eq!(known(directory.path()).lines().count(), 4 + 1 + 4);
@@ -121,5 +159,22 @@ mod tests {
         };
         complete_peers(&mut config, &sitting);
         assert_eq!(config.peers.len(), 4);
+    }
+
+    #[test]
+    fn enrolments_tell_where_members_are_and_not_that_a_ceremony_has_run() {
+        let directory = tempfile::tempdir().unwrap();
+        let (data_dir, sitting) = (directory.path(), committee(1));
+        let mut config = Config {
+            data_dir: data_dir.to_owned(),
+            ..Config::default()
+        };
+        for address in ["0.0.0.0:1", "there.example:1", "elsewhere.example:1"] {
+            remember_enrolled(data_dir, seats(&sitting, address).iter()).unwrap();
+        }
+        assert!(!came_by_itself(data_dir, &sitting));
+        complete_peers(&mut config, &sitting);
+        let addresses: Vec<_> = config.peers.iter().map(|peer| &peer.address).collect();
+        assert_eq!(addresses, ["there.example:1"; 4]);
     }
 }

@@ -16,7 +16,7 @@ use quorate_sync::Term;
 use quorate_types::{Decode, Encode, Epoch, Genesis, Height};
 use tonic::transport::Channel;
 
-use super::addresses::{address_of, remember};
+use super::addresses::{address_of, remember, remember_enrolled};
 use super::dealings::ANSWER_TIMEOUT;
 use super::error::NodeError;
 use super::seats::{Applicant, kept};
@@ -133,6 +133,11 @@ impl<'a> Newcomer<'a> {
         self.failed == 0 || self.failed >= self.channels.len()
     }
 
+    /// Whether the last one that was asked has failed.
+    pub(crate) const fn is_unanswered(&self) -> bool {
+        self.failed > 0
+    }
+
     async fn go_on(
         &mut self,
         seats: impl Fn(&Term) -> bool,
@@ -208,6 +213,8 @@ impl<'a> Newcomer<'a> {
         }
         let keys = self.kept.encryption_keys(progress.epoch);
         let enrolled = &progress.enrolled;
+        let seats = enrolled.0.iter().map(|known| &known.seat);
+        remember_enrolled(self.data_dir, seats).map_err(|error| error.to_string())?;
         let known = enrolled.0.iter().find(|known| known.seat.identity == own);
         if enrolled.owed(&own, &keys, progress.height).is_none() {
             return Ok(match known.is_some_and(|known| opens(&known.seat)) {

@@ -36,7 +36,8 @@ pub(crate) fn may_sit(committee: &Committee, kept: Option<&Kept>, secrets: &Secr
     let own = &committee.members()[me.position()].share_key;
     let can_find = |kept: &Kept| {
         let epoch = committee.epoch();
-        kept.can_open(epoch) || kept.founding().has_share(own) || has_founded(kept, epoch)
+        let is_kept = kept.has_share(own) || kept.founding().has_share(own);
+        is_kept || kept.can_open(epoch) || has_founded(kept, epoch)
     };
     term::seats(committee, secrets) || kept.is_some_and(can_find)
 }

@@ -144,8 +144,8 @@ impl Node {
         let secrets = secrets.for_member(&committee.members()[me.position()], &mut config);
         let past = Past::read(&config, &seat, how)?;
         listen::tell_strangers(&config, &committee);
-        let known = config.peers.iter().map(|peer| peer.identity);
-        let tls = PeerTls::new(&committee, me, &secrets.identity)?.with_guests(known)?;
+        let guests = super::addresses::guests(&config);
+        let tls = PeerTls::new(&committee, me, &secrets.identity)?.with_guests(guests)?;
         let tls = Arc::new(tls);
         let own_secrets = secrets.duplicate();
         let share = secrets.share.ok_or(KeyError::ForeignShare { index: me })?;

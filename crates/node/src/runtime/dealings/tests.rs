@@ -178,8 +178,19 @@ async fn a_founder_that_is_late_takes_its_share_from_the_beacon() {
     );
     assert_eq!(taken.await.unwrap(), None);
     let wanted = founders.members()[0].share_key;
-    assert_eq!(secrets.next_share.unwrap().public_key(), wanted);
+    let share = secrets.next_share.take().unwrap();
+    assert_eq!(share.public_key(), wanted);
     assert!(kept.founding().has_share(&wanted));
+
+    // Who has stood by, and starts again within its term, has the share on its disk alone, and no longer what opened it.
+    let later = Config {
+        data_dir: directory.path().join("later"),
+        ..config.clone()
+    };
+    let later = Kept::new(&later, secrets.passphrase.clone().unwrap());
+    assert!(!may_sit(&founders, Some(&later), &secrets));
+    later.keep_share(&share, &mut generator()).unwrap();
+    assert!(may_sit(&founders, Some(&later), &secrets));
 
     // The one endpoint that it knows is believed, too, where the dealings have nothing for it.
     let sources = beacon(&config).unwrap().into_iter();

@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use quorate_files::config::Config;
+use quorate_files::config::{Config, Peer};
 use quorate_files::secrets::Secrets;
 use quorate_ledger::StateChunk;
 use quorate_rpc::peer::v1::GetTermRequest;
 use quorate_sync::{CommitRecord, Point, Term};
+use quorate_types::limits::COMMITTEE_MAX;
 use quorate_types::{
     Certificate, Committee, Genesis, Hash32, Height, IdentityKey, RulesNumber, SortedSet,
     ValidatorIndex,
@@ -24,6 +25,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
+use super::super::addresses::unlisted;
 use super::super::error::NodeError;
 use super::super::founding::{Founder, look_now_and_then};
 use super::super::newcomer::Newcomer;
@@ -54,9 +56,9 @@ pub(crate) async fn stand_by(
     again: bool,
 ) -> Result<Term, NodeError> {
     let word = Word::spread(config, genesis, term, secrets).await?;
-    let mut peers = peers(config, genesis, secrets)?;
+    let mut asked = peers(&config.peers, genesis, secrets)?;
     tracing::info!(
-        peers = peers.len(),
+        peers = asked.len(),
         "standing by for a committee that has this validator"
     );
     let kept = kept(config, secrets);
@@ -85,25 +87,35 @@ pub(crate) async fn stand_by(
     let mut founder = Founder::new(config, genesis, secrets.duplicate(), rules)?;
     let until = Instant::now() + AGAIN_AFTER;
     let waiting = async {
+        let mut others = Vec::new();
         loop {
-            if let Some(term) = look(&mut peers, genesis, term, &sits).await {
-                break term;
+            if let Some(term) = look(&mut asked, genesis, term, &sits).await {
+                break Ok(term);
             }
             if let Some(newcomer) = &mut newcomer
                 && let Some(term) = newcomer.look(&sits, &shown).await
             {
-                break term;
+                break Ok(term);
+            }
+            // The member at which it has enrolled may be the one that leaves: then those who have enrolled with it know who sits.
+            if newcomer.as_ref().is_some_and(Newcomer::is_unanswered) {
+                let mut enrolled = unlisted(config);
+                enrolled.truncate(COMMITTEE_MAX.into());
+                if enrolled != others {
+                    asked = peers(&[&config.peers[..], &enrolled].concat(), genesis, secrets)?;
+                    others = enrolled;
+                }
             }
             // The next newcomer begins with the first endpoint again, which may be gone for good.
             let has_tried = newcomer.as_ref().is_none_or(Newcomer::has_tried);
             if let Some(known) = term.filter(|_| again && has_tried && Instant::now() >= until) {
-                break known.clone();
+                break Ok(known.clone());
             }
             tokio::time::sleep(PAUSE).await;
         }
     };
     let found = tokio::select! {
-        found = waiting => Ok(found),
+        found = waiting => found,
         () = shown.stop_requested() => Err(NodeError::StopRequested),
         () = look_now_and_then(&mut founder, &shown) => unreachable!("it goes on for ever"),
     };
@@ -141,7 +153,7 @@ pub(crate) async fn see_off(
     secrets: &Secrets,
 ) -> Result<(), NodeError> {
     let word = Word::spread(config, genesis, Some(term), secrets).await?;
-    let mut peers = peers(config, genesis, secrets)?;
+    let mut peers = peers(&config.peers, genesis, secrets)?;
     peers.retain(|(identity, _)| term.committee.index_of(identity).is_some());
     let (epoch, enough) = (term.committee.epoch(), term.committee.faults() + 1);
     tracing::info!(
@@ -185,15 +197,15 @@ pub(crate) async fn ask(
     }
 }
 
-/// All validators of the configuration.
+/// Clients of all these validators but the own.
 #[inline]
 fn peers(
-    config: &Config,
+    all: &[Peer],
     genesis: &Genesis,
     secrets: &Secrets,
 ) -> Result<Vec<(IdentityKey, Client)>, NodeError> {
     let own = secrets.identity.public();
-    let others = config.peers.iter().filter(|peer| peer.identity != own);
+    let others = all.iter().filter(|peer| peer.identity != own);
     let tls = PeerTls::for_newcomer(
         &genesis.chain_id(),
         genesis.shard,
