@@ -53,12 +53,9 @@ impl Peaks {
     }
 
     fn append_hash(&mut self, mut hash: Hash32) {
-        let mut merges = self.count.trailing_ones();
-        while merges > 0
-            && let Some(left) = self.hashes.pop()
-        {
+        for _ in 0..self.count.trailing_ones() {
+            let Some(left) = self.hashes.pop() else { break };
             hash = inner_node(&left, &hash);
-            merges -= 1;
         }
         self.hashes.push(hash);
         self.count += 1;

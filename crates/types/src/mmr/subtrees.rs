@@ -134,10 +134,9 @@ pub trait Subtrees {
             let mut above = BTreeSet::new();
             for subtree in level {
                 let mut complete = self.stored(subtree)?.is_some();
-                if let Some(halves) = subtree.halves()
-                    && !complete
-                    && let Some(hash) = joined(self, halves, &fresh)?
-                {
+                let halves = subtree.halves().filter(|_| !complete);
+                let hash = halves.map(|halves| joined(self, halves, &fresh));
+                if let Some(hash) = hash.transpose()?.flatten() {
                     fresh.insert(subtree, hash);
                     complete = true;
                 }
