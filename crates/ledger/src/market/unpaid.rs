@@ -94,6 +94,16 @@ impl Unpaid {
                 let about = TransactionId::of_bytes(&instrument.to_bytes());
                 (Room::Keeping, Some(about.0))
             }
+            // Each has many forms that all do the same: no signature covers the slot in which an update was signed.
+            (Body::EthereumUpdate(update), _) => {
+                let news = [update.finalized.slot, update.next.is_some().into()];
+                let about = TransactionId::of_bytes(news.map(u64::to_le_bytes).as_flattened());
+                (Room::Others, Some(about.0))
+            }
+            (Body::EthereumDeposit(proof), _) => {
+                let about = TransactionId::of_bytes(&proof.deposit.to_bytes());
+                (Room::Others, Some(about.0))
+            }
             _ if statement.is_some() => (Room::Statements, Some(hash(0))),
             _ => (Room::Others, Some(hash(0))),
         };

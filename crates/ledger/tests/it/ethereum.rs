@@ -161,6 +161,11 @@ fn a_validator_takes_in_what_counts_and_nothing_else() {
     let early = offer(&world, &world.proof(&deposit));
     assert_eq!(early, refused(RejectCode::EthereumProof));
     assert_eq!(offer(&world, &news), Ok(()));
+    let mut twin = news.clone();
+    if let Body::EthereumUpdate(update) = &mut twin.operation.body {
+        update.signature_slot += 1;
+    }
+    assert_eq!(offer(&world, &twin), refused(RejectCode::DoneAlready));
     assert_eq!(codes(&world.run(std::slice::from_ref(&news))), [None]);
     let mut again = news.clone();
     again.operation.max_fee = 0;
@@ -169,6 +174,10 @@ fn a_validator_takes_in_what_counts_and_nothing_else() {
     admission.borrow_mut().dropped(&id);
     assert_eq!(offer(&world, &again), refused(RejectCode::EthereumKnown));
     assert_eq!(offer(&world, &world.proof(&deposit)), Ok(()));
+    let later = world.update();
+    assert_eq!(codes(&world.run(&[later])), [None]);
+    let twin = offer(&world, &world.proof(&deposit));
+    assert_eq!(twin, refused(RejectCode::DoneAlready));
 }
 
 #[test]
