@@ -35,8 +35,8 @@ impl VerifiedHeader {
     }
 
     /// Walks down the chain of hashes: `headers` are encoded headers, the first the one just below this, each next
-    /// one a height lower. Gives the last of them, or this header itself if there are none. Takes one SHA-256 a
-    /// header and no pairing.
+    /// one a height lower. Gives the last of them, or this header itself if there are none. Takes hashes alone,
+    /// and no pairing.
     ///
     /// # Errors
     /// [`LightError::Malformed`], [`LightError::BrokenChain`], and, for a chain that no honest committee makes,
