@@ -12,9 +12,9 @@ use quorate_types::{Committee, IdentityKey};
 
 use super::store::create_directory;
 
-/// File in the data directory: a line for each member of the newest ceremony, and after an empty one those of earlier ones, newest first.
+/// File in the data directory: a line for each member of the newest ceremony, and after an empty one for others who have enrolled, newest first.
 const ADDRESSES: &str = "addresses";
-/// Most lines of earlier ceremonies.
+/// Most lines of those others.
 const EARLIER_MAX: usize = 4 * COMMITTEE_MAX as usize;
 
 /// Where a validator is reached by the others, as far as its configuration tells.
@@ -63,7 +63,7 @@ pub(super) fn remember(data_dir: &Path, seats: &[Seat]) -> Result<(), KeystoreEr
     write(data_dir, &known, &text)
 }
 
-/// Adds those who have enrolled and are not known yet, behind all others: a newcomer may not see their ceremony while it runs.
+/// Adds those who have enrolled and are not known yet: a newcomer may not see their ceremony while it runs.
 pub(super) fn remember_enrolled<'a>(
     data_dir: &Path,
     seats: impl Iterator<Item = &'a Seat>,
@@ -73,10 +73,15 @@ pub(super) fn remember_enrolled<'a>(
         let mut known = known.lines().filter_map(entry);
         check_reachable(&seat.address).is_ok() && known.all(|(other, _)| other != seat.identity)
     };
-    let room = EARLIER_MAX.saturating_sub(known.lines().count());
-    let new: String = seats.filter(is_new).take(room).map(line).collect();
-    let before = if known.is_empty() { "\n" } else { &known };
-    write(data_dir, &known, &format!("{before}{new}"))
+    let new: Vec<String> = seats.filter(is_new).map(line).collect();
+    if new.is_empty() {
+        return Ok(());
+    }
+    let mut lines = known.split_inclusive('\n');
+    let newest: String = lines.by_ref().take_while(|line| *line != "\n").collect();
+    let others = new.iter().map(String::as_str).chain(lines);
+    let others: String = others.take(EARLIER_MAX).collect();
+    write(data_dir, &known, &format!("{newest}\n{others}"))
 }
 
 fn write(data_dir: &Path, known: &str, text: &str) -> Result<(), KeystoreError> {
@@ -176,5 +181,17 @@ mod tests {
         complete_peers(&mut config, &sitting);
         let addresses: Vec<_> = config.peers.iter().map(|peer| &peer.address).collect();
         assert_eq!(addresses, ["there.example:1"; 4]);
+
+        let next = committee(2);
+        remember(data_dir, &seats(&next, "next.example:1")).unwrap();
+        remember_enrolled(data_dir, seats(&committee(3), "new.example:1").iter()).unwrap();
+        assert!(came_by_itself(data_dir, &next));
+        config.peers.clear();
+        let firsts = unlisted(&config).into_iter().step_by(4);
+        let firsts: Vec<String> = firsts.map(|peer| peer.address).collect();
+        assert_eq!(
+            firsts,
+            ["next.example:1", "new.example:1", "there.example:1"]
+        );
     }
 }

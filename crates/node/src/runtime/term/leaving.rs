@@ -98,13 +98,14 @@ pub(crate) async fn stand_by(
                 break Ok(term);
             }
             // The member at which it has enrolled may be the one that leaves: then those who have enrolled with it know who sits.
-            if newcomer.as_ref().is_some_and(Newcomer::is_unanswered) {
-                let mut enrolled = unlisted(config);
-                enrolled.truncate(COMMITTEE_MAX.into());
-                if enrolled != others {
-                    asked = peers(&[&config.peers[..], &enrolled].concat(), genesis, secrets)?;
-                    others = enrolled;
-                }
+            let mut enrolled = match &newcomer {
+                Some(newcomer) if newcomer.is_unanswered() => unlisted(config),
+                _ => Vec::new(),
+            };
+            enrolled.truncate(COMMITTEE_MAX.into());
+            if enrolled != others {
+                asked = peers(&[&config.peers[..], &enrolled].concat(), genesis, secrets)?;
+                others = enrolled;
             }
             // The next newcomer begins with the first endpoint again, which may be gone for good.
             let has_tried = newcomer.as_ref().is_none_or(Newcomer::has_tried);
