@@ -55,6 +55,7 @@ fn genesis(change: impl FnOnce(&mut Genesis)) -> Genesis {
     let mut genesis = Genesis {
         rules: RulesNumber::NEWEST,
         execution: Execution::Opaque,
+        epoch: Epoch(0),
         quorum: 3,
         members: (0..4).map(|_| Member::generate(&mut source)).collect(),
         rule: RuleParameters::default(),
