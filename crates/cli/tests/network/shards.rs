@@ -156,6 +156,15 @@ async fn money_crosses_whoever_is_killed() {
     )
     .await;
     one.committee.run(3);
+    // Balances are asked of other validators, which may be a moment behind.
+    for (shard, before) in [(&one, FUNDS - 1000 - 1 - 2 - 30), (&two, FUNDS + 1000)] {
+        let has_changed = async || {
+            let shown = shard.shown();
+            let atoms = shown["free"][0]["atoms"].as_str();
+            atoms.is_some_and(|atoms| atoms != before.to_string())
+        };
+        until("the swap's proof", || shard.committee.log(1), has_changed).await;
+    }
 
     // Once, and to the atom: fees are 1 for the payment and 2 for the swap.
     let (paid, got) = (one.shown(), two.shown());
