@@ -17,6 +17,8 @@ pub const CURVES_MAX: u32 = 64;
 pub const FUNDING_MAX: u32 = 16;
 /// Instruments of a market that were not purged: a round prices all of its feed.
 pub const INSTRUMENTS_MAX: usize = 4_096;
+/// Lots of one instrument that may be held long from rules 2 on, whatever its cap: all payoffs of an expiry add up within 128 bits.
+pub const OPEN_INTEREST_MAX: u64 = (1 << 48) - 1;
 /// Shards that one operation across shards may involve besides this one.
 pub const PEERS_MAX: u32 = 8;
 /// Atoms of one asset that may ever be deposited: sums over all markets stay within 128 bits.

@@ -86,7 +86,7 @@ impl Market {
             *total = total.saturating_add(lots);
             let instrument = self.instruments.get(&id);
             instrument.is_some_and(|instrument| {
-                instrument.open_interest.saturating_add(*total) > instrument.open_interest_cap
+                instrument.open_interest.saturating_add(*total) > self.cap_of(instrument)
             })
         };
         let alone = jobs.iter().position(|job| {

@@ -7,10 +7,11 @@
 use std::sync::Arc;
 
 use quorate_margin::SCALE;
-use quorate_types::{AccountId, InstrumentId, RejectCode};
+use quorate_types::{AccountId, InstrumentId, RejectCode, RulesNumber};
 
 use super::Market;
-use crate::entity::EntryKey;
+use crate::entity::{EntryKey, Instrument};
+use crate::limits::OPEN_INTEREST_MAX;
 
 /// What is to be added.
 #[derive(Clone, Debug, Default)]
@@ -82,6 +83,14 @@ impl Market {
         self.tally.clear();
     }
 
+    /// Most lots of an instrument that may be held long.
+    pub(super) fn cap_of(&self, instrument: &Instrument) -> u64 {
+        match self.rules < RulesNumber(2) {
+            true => instrument.open_interest_cap,
+            false => instrument.open_interest_cap.min(OPEN_INTEREST_MAX),
+        }
+    }
+
     /// That the operation under way has not raised an instrument's open interest above its cap.
     pub(super) fn require_cap(&self, id: InstrumentId) -> Result<(), RejectCode> {
         let instrument = self.instruments.get(&id).ok_or(RejectCode::NoInstrument)?;
@@ -92,7 +101,7 @@ impl Market {
         let rise = of_this(&self.noted.longs);
         let before = of_this(&self.tally.longs[self.longs_before..]);
         let now = instrument.open_interest.checked_add_signed(before + rise);
-        if rise > 0 && now.ok_or(RejectCode::Overflow)? > instrument.open_interest_cap {
+        if rise > 0 && now.ok_or(RejectCode::Overflow)? > self.cap_of(instrument) {
             return Err(RejectCode::OpenInterestCap);
         }
         Ok(())

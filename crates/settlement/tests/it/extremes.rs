@@ -6,7 +6,10 @@ use quorate_settlement::simulation::{ETH, ETH_FEED, QUOTE, Stamps, listing_of, o
 use quorate_settlement::{Body, Market};
 use quorate_types::{Hash32, InstrumentId, RejectCode, RulesNumber, ShardId};
 
-use crate::support::{ALICE, BOB, Bench, CALL, DOLLAR, EXPIRY_MS, ONE, PERPETUAL, SPOT, id};
+use crate::support::{
+    ALICE, BOB, Bench, CALL, CAROL, DOLLAR, EXPIRY_MS, IDLE, MALLORY, ONE, PERPETUAL, SPOT, VENUE,
+    id,
+};
 
 #[test]
 fn what_was_withdrawn_makes_room_for_deposits() {
@@ -281,6 +284,30 @@ fn the_largest_expiries_are_restored_while_they_are_half_paid() {
         page(&mut bench, instrument, 1).unwrap();
     }
     assert!(restored(&bench).books(QUOTE).unwrap().are_balanced());
+}
+
+#[test]
+fn whatever_the_cap_no_more_is_held_than_an_expiry_can_pay() {
+    let capped = Err(RejectCode::OpenInterestCap);
+    for (rules, third) in [(RulesNumber::FIRST, Ok(())), (RulesNumber::NEWEST, capped)] {
+        let mut bench = Bench::new();
+        bench.market.set_rules(rules);
+        // The longs are paid first.
+        let mut all = [ALICE, BOB, CAROL, MALLORY, IDLE, VENUE];
+        all.sort_by_key(|number| id(*number));
+        for number in all {
+            bench.bring(number, QUOTE, SUPPLY_MAX / 7).unwrap();
+        }
+        let instrument = InstrumentId(60);
+        list_largest(&mut bench, instrument);
+        let leg = Bench::leg(instrument, QUANTITY_LIMIT - 1, SPOT);
+        for (pair, done) in [Ok(()), Ok(()), third].into_iter().enumerate() {
+            let traded = bench.apply(&[all[pair], all[3 + pair]], Body::Trade(vec![leg]));
+            assert_eq!(traded.map(drop), done);
+        }
+        settle_at(&mut bench, PRICE_LIMIT - 1);
+        assert_eq!(page(&mut bench, instrument, 8).is_ok(), third.is_err());
+    }
 }
 
 /// The page is refused under the first rules when all is paid, as the call of an account is looked at.
