@@ -104,7 +104,7 @@ pub struct AdmissionLimits {
     pub per_account: usize,
     /// Most pending transactions together: some seconds of a full pipeline, at a few hundred bytes each.
     pub total: usize,
-    /// Most pending deliveries of one other shard: some commits' worth of messages on their way.
+    /// Most pending deliveries of one other shard: some commits' worth of messages on their way. One that doubles these is taken besides.
     pub per_shard: usize,
 }
 

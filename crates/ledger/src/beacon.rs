@@ -18,7 +18,7 @@ use crate::duties::vacant::founded;
 use crate::error::LedgerError;
 use crate::ledger::Executed;
 use crate::state::{Entry, Snapshot, Value};
-pub use admission::{BeaconAdmission, BeaconRefusal, BeaconTrial};
+pub use admission::{BeaconAdmission, BeaconRefusal, BeaconTrial, Tried};
 
 /// Most operations of one block that are looked at: each takes some pairings, here where everybody waits. Nothing behind one that
 /// is forged is looked at either: honest members try what they put in.

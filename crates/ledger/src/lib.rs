@@ -66,7 +66,7 @@ mod tree;
 mod working;
 
 pub use admission::{Admission, AdmissionError, AdmissionLimits, Authenticated};
-pub use beacon::{BeaconAdmission, BeaconRefusal, BeaconTrial, SharedBeacon};
+pub use beacon::{BeaconAdmission, BeaconRefusal, BeaconTrial, SharedBeacon, Tried};
 pub use chunk::{ChunkError, KeyRange, StateChunk};
 pub use error::LedgerError;
 pub use ledger::{Execution, Ledger, receipt_proof};

@@ -76,6 +76,13 @@ impl Deliveries {
         if carried.end < next || (carried.end == next && carried.acknowledges <= acknowledged) {
             return Err(RejectCode::BundleStale.into());
         }
+        // Anybody can fill a shard's places with single messages. So there is one more for what brings as many as all of them.
+        let waiting = next - sealed.consumed(source);
+        let count = if carried.end - next >= waiting.max(1) {
+            0
+        } else {
+            count
+        };
         // Of a block no more certificates are looked at than the second limit.
         for (count, limit) in [(count, limits.per_shard), (self.0.len(), GROUP_SIGNED_MAX)] {
             if count >= limit {

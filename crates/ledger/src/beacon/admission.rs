@@ -1,7 +1,7 @@
 //! Which operations a validator takes into its pool, on a beacon's chain.
 
 use quorate_beacon::{BeaconError, Operation};
-use quorate_types::{Decode, PagedSet, RejectCode, TransactionId};
+use quorate_types::{Decode, Header, PagedMap, RejectCode, ShardId, TransactionId};
 
 use super::{OPERATIONS_MAX, SharedBeacon, code_of, require_holder, require_known};
 use crate::ledger::Execution;
@@ -10,7 +10,7 @@ use crate::ledger::Execution;
 #[derive(Debug)]
 pub struct BeaconAdmission {
     beacon: SharedBeacon,
-    pending: PagedSet<TransactionId>,
+    pending: PagedMap<TransactionId, Kind>,
 }
 
 /// Why an operation is not taken.
@@ -41,14 +41,14 @@ impl BeaconAdmission {
     pub const fn new(beacon: SharedBeacon) -> Self {
         Self {
             beacon,
-            pending: PagedSet::new(),
+            pending: PagedMap::new(),
         }
     }
 
     /// Whether this operation is pending.
     #[must_use]
     pub fn is_pending(&self, id: &TransactionId) -> bool {
-        self.pending.contains(id)
+        self.pending.contains_key(id)
     }
 
     /// Admits an operation that would be taken in the next height.
@@ -56,45 +56,53 @@ impl BeaconAdmission {
     /// # Errors
     /// [`BeaconRefusal`].
     pub fn admit(&mut self, bytes: &[u8]) -> Result<TransactionId, BeaconRefusal> {
-        let (id, trial) = self.reserve(bytes)?;
-        trial.run(bytes).inspect_err(|_| self.dropped(&id))?;
-        Ok(id)
+        self.take(self.trial(bytes)?.run()?)
     }
 
-    /// Keeps a place for an operation that is still to be tried, which takes long: whoever shares the admission with execution does
-    /// it without. If it fails, the place is [given back](Self::dropped).
+    /// The first half of [`Self::admit`]. A trial takes long, and holds no place: whoever shares the admission with execution runs it
+    /// without.
     ///
     /// # Errors
     /// [`BeaconRefusal::AlreadyPending`], [`BeaconRefusal::Full`].
-    pub fn reserve(&mut self, bytes: &[u8]) -> Result<(TransactionId, BeaconTrial), BeaconRefusal> {
-        self.reserve_among(bytes, Self::PENDING_MAX - 1)
+    pub fn trial<'a>(&self, bytes: &'a [u8]) -> Result<BeaconTrial<'a>, BeaconRefusal> {
+        let (beacon, id) = (self.beacon.clone(), TransactionId::of_bytes(bytes));
+        self.require_place(&id, Self::PENDING_MAX)?;
+        Ok(BeaconTrial { beacon, id, bytes })
     }
 
-    /// The same for the seed that the validator brings itself, for which the last place is kept: without it there is no draw.
+    /// The second half. The last place is kept for the seed: without it there is no draw. And anybody can bring every certificate of a
+    /// shard, so in a pool that is half full an anchor must go twice as far as those of its shard that wait.
     ///
     /// # Errors
-    /// As [`Self::reserve`].
-    pub fn reserve_seed(
-        &mut self,
-        bytes: &[u8],
-    ) -> Result<(TransactionId, BeaconTrial), BeaconRefusal> {
-        self.reserve_among(bytes, Self::PENDING_MAX)
+    /// [`BeaconRefusal::AlreadyPending`], [`BeaconRefusal::Full`].
+    pub fn take(&mut self, Tried { id, kind }: Tried) -> Result<TransactionId, BeaconRefusal> {
+        let places = match kind {
+            Kind::Seed => Self::PENDING_MAX,
+            Kind::Anchor { shard, gain } if gain / 2 < self.gain_of(shard) => Self::PENDING_MAX / 2,
+            Kind::Anchor { .. } | Kind::Other => Self::PENDING_MAX - 1,
+        };
+        self.require_place(&id, places)?;
+        self.pending.insert(id, kind);
+        Ok(id)
     }
 
-    fn reserve_among(
-        &mut self,
-        bytes: &[u8],
-        places: usize,
-    ) -> Result<(TransactionId, BeaconTrial), BeaconRefusal> {
-        let id = TransactionId::of_bytes(bytes);
-        if self.pending.contains(&id) {
+    fn require_place(&self, id: &TransactionId, places: usize) -> Result<(), BeaconRefusal> {
+        if self.is_pending(id) {
             return Err(BeaconRefusal::AlreadyPending);
         }
         if self.pending.len() >= places {
             return Err(BeaconRefusal::Full);
         }
-        self.pending.insert(id);
-        Ok((id, BeaconTrial(self.beacon.clone())))
+        Ok(())
+    }
+
+    /// How far the pending anchors of a shard go.
+    fn gain_of(&self, of: ShardId) -> u64 {
+        let gains = self.pending.values().filter_map(|kind| match *kind {
+            Kind::Anchor { shard, gain } if shard == of => Some(gain),
+            _ => None,
+        });
+        gains.max().unwrap_or(0)
     }
 
     /// An operation that was admitted will not be ordered after all.
@@ -112,24 +120,58 @@ impl BeaconAdmission {
 
 /// Finds out what would become of an operation.
 #[derive(Debug)]
-pub struct BeaconTrial(SharedBeacon);
+pub struct BeaconTrial<'a> {
+    beacon: SharedBeacon,
+    id: TransactionId,
+    bytes: &'a [u8],
+}
 
-impl BeaconTrial {
-    /// Applies an operation to a copy of the newest state.
+/// An operation that would be taken.
+#[derive(Clone, Copy, Debug)]
+pub struct Tried {
+    id: TransactionId,
+    kind: Kind,
+}
+
+/// What decides an operation's place.
+#[derive(Clone, Copy, Debug)]
+enum Kind {
+    Seed,
+    /// A certificate, so many heights above the one that was anchored.
+    Anchor {
+        shard: ShardId,
+        gain: u64,
+    },
+    Other,
+}
+
+impl BeaconTrial<'_> {
+    /// Applies the operation to a copy of the newest state.
     ///
     /// # Errors
     /// [`BeaconRefusal::Rejected`].
-    pub fn run(&self, bytes: &[u8]) -> Result<(), BeaconRefusal> {
+    pub fn run(self) -> Result<Tried, BeaconRefusal> {
         let rejected = |code| BeaconRefusal::Rejected { code, error: None };
-        let operation = Operation::from_bytes(bytes);
+        let operation = Operation::from_bytes(self.bytes);
         let operation = operation.map_err(|_| rejected(RejectCode::BadEncoding))?;
         require_holder(&operation).map_err(rejected)?;
-        let mut next = self.0.with(Clone::clone);
+        let mut next = self.beacon.with(Clone::clone);
         require_known(&operation, next.rules()).map_err(rejected)?;
+        let kind = match &operation {
+            Operation::Seed(_) => Kind::Seed,
+            Operation::Anchor(certificate) => {
+                let Header { shard, height, .. } = certificate.header;
+                let anchored = next.anchored(shard).unwrap_or_default();
+                let gain = height.0.saturating_sub(anchored.0);
+                Kind::Anchor { shard, gain }
+            }
+            _ => Kind::Other,
+        };
         next.try_next(&operation)
             .map_err(|error| BeaconRefusal::Rejected {
                 code: code_of(&error),
                 error: Some(error),
-            })
+            })?;
+        Ok(Tried { id: self.id, kind })
     }
 }

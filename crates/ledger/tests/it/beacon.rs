@@ -499,9 +499,37 @@ fn a_pool_takes_what_the_next_height_would() {
     assert!(matches!(refused, Err(BeaconRefusal::Rejected { .. })));
 
     // Clients leave a place for the seed.
-    let taken = (0..=u8::MAX).take_while(|byte| admission.reserve(&[*byte]).is_ok());
+    assert_eq!(world.run(&[]), []);
+    let seed = Operation::Seed(world.certify(world.ledger.head().clone()));
+    let taken = (0..99).take_while(|_| admission.admit(&world.registration().to_bytes()).is_ok());
     assert_eq!(taken.count(), BeaconAdmission::PENDING_MAX - 1);
-    assert!(admission.reserve_seed(b"seed").is_ok());
+    assert!(admission.admit(&seed.to_bytes()).is_ok());
+}
+
+#[test]
+fn neither_what_is_being_tried_nor_every_certificate_of_a_shard_fills_a_pool() {
+    let world = world();
+    let mut admission = BeaconAdmission::new(world.ledger.beacon().unwrap());
+    let forged: Vec<[u8; 1]> = (0..=u8::MAX).map(|byte| [byte]).collect();
+    let trials = forged.iter().map(|bytes| admission.trial(bytes).unwrap());
+    let _under_way: Vec<_> = trials.collect();
+    let mut admit = |shard, height| {
+        let header = Header {
+            chain: world.network().chain_of(shard),
+            shard,
+            height: Height(height),
+            epoch_record: EpochRecordHash::ZERO,
+            ..world.ledger.head().clone()
+        };
+        let anchor = Operation::Anchor(world.certify(header));
+        admission.admit(&anchor.to_bytes()).map(drop)
+    };
+    for height in 1..=16 {
+        assert_eq!(admit(SHARDS[0], height), Ok(()));
+    }
+    assert_eq!(admit(SHARDS[0], 31), Err(BeaconRefusal::Full));
+    assert_eq!(admit(SHARDS[0], 32), Ok(()));
+    assert_eq!(admit(SHARDS[1], 1), Ok(()));
 }
 
 #[test]

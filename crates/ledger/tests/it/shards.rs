@@ -462,6 +462,21 @@ fn admission_takes_a_delivery_that_brings_something_and_no_other() {
     assert!(admission.admit(one.delivery_to(&two, 0), Round(0)).is_ok());
 }
 
+#[test]
+fn deliveries_of_single_messages_keep_no_full_one_out() {
+    let (alice, bob) = (Person::new(1), Person::new(2));
+    let (mut one, two) = shards(&[&alice], &[&bob]);
+    let (mut admission, limit) = (admission(&two), AdmissionLimits::default().per_shard);
+    for sequence in 0..2 * limit as u64 {
+        let payment = alice.sign(send(&one, &alice, bob.id, 1, sequence));
+        assert_eq!(one.run(&[payment]), [None]);
+        let admitted = admission.admit(one.delivery_to(&two, 0), Round(0));
+        let is_refused = (limit..2 * limit - 1).contains(&usize::try_from(sequence).unwrap());
+        let refusal = is_refused.then_some(AdmissionError::Full { limit });
+        assert_eq!(admitted.err(), refusal, "{sequence}");
+    }
+}
+
 /// It would cost nothing, change nothing, and keep out those that bring the same acknowledgement.
 #[test]
 fn admission_takes_no_delivery_that_ends_among_what_is_consumed() {

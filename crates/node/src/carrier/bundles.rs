@@ -47,7 +47,7 @@ impl<H: Home> Bundles<H> {
                     continue;
                 }
             };
-            let mark = here.consumed.wrapping_add(here.acknowledged);
+            let mark = (here.consumed.wrapping_add(here.acknowledged)).wrapping_add(here.epoch.0);
             let endpoint = match self.errand.next(told.now(), mark) {
                 Action::Ask(endpoint) => endpoint,
                 Action::Wait(until) => {

@@ -69,30 +69,20 @@ impl Shared {
         let each = operations.into_iter().enumerate();
         each.map(
             |(place, bytes)| match place < BeaconAdmission::PENDING_MAX {
-                true => {
-                    let reserved = desk.admission().reserve(&bytes);
-                    self.submit_operation(desk, bytes, reserved)
-                }
+                true => self.submit_operation(desk, bytes),
                 false => Err(SubmitError::PoolFull { retry: RETRY_POOL }),
             },
         )
         .collect()
     }
 
-    fn submit_operation(
-        &self,
-        desk: &BeaconDesk,
-        bytes: Bytes,
-        reserved: Result<(TransactionId, BeaconTrial), BeaconRefusal>,
-    ) -> Result<Accepted, SubmitError> {
+    fn submit_operation(&self, desk: &BeaconDesk, bytes: Bytes) -> Result<Accepted, SubmitError> {
         let id = TransactionId::of_bytes(&bytes);
         // Neither is the desk locked for long, for execution needs it, nor while the archive is read.
-        let admitted = reserved.and_then(|(id, trial)| {
-            let tried = trial.run(&bytes);
-            tried.inspect_err(|_| desk.admission().dropped(&id))
-        });
-        match admitted {
-            Ok(()) => {}
+        let trial = desk.admission().trial(&bytes);
+        let tried = trial.and_then(BeaconTrial::run);
+        match tried.and_then(|tried| desk.admission().take(tried)) {
+            Ok(_) => {}
             Err(BeaconRefusal::AlreadyPending) => return Ok(id.into()),
             Err(BeaconRefusal::Full) => return Err(SubmitError::PoolFull { retry: RETRY_POOL }),
             // One that was applied before is not refused but done: submitting it again is harmless.
@@ -139,8 +129,7 @@ impl Shared {
             return Ok(());
         };
         let seed = Operation::Seed(Box::new(certificate)).to_bytes();
-        let reserved = desk.admission().reserve_seed(&seed);
-        if let Err(error) = self.submit_operation(desk, seed.into(), reserved) {
+        if let Err(error) = self.submit_operation(desk, seed.into()) {
             tracing::debug!(%error, "the seed was brought by somebody else");
         }
         Ok(())
