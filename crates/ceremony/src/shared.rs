@@ -13,7 +13,7 @@ use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::error::CeremonyError;
-use crate::status::{CeremonyPeer, CeremonyResult, CeremonyStatus};
+use crate::status::{CeremonyPeer, CeremonyPhase, CeremonyResult, CeremonyStatus};
 use quorate_node::tasks;
 
 /// What the thread of the engine reacts to.
@@ -185,8 +185,12 @@ impl Shared {
 
     /// All files are written.
     pub(crate) fn complete(&self, result: CeremonyResult) {
-        self.status
-            .send_modify(|status| status.result = Some(result));
+        // At once: whoever waits for the result reads the phase next.
+        self.status.send_modify(|status| {
+            status.result = Some(result);
+            status.phase = CeremonyPhase::Complete;
+            status.waits.clear();
+        });
         self.complete.send_replace(true);
     }
 

@@ -171,7 +171,7 @@ impl Keystore {
         rng.fill_bytes(&mut parameters.salt);
         rng.fill_bytes(&mut parameters.initial_vector);
         let key = sealing.as_ref().map(|(key, _)| key.expose_bytes());
-        let sealed = cipher::seal(secret, passphrase, key, &parameters);
+        let sealed = cipher::seal(secret, passphrase.meant(), key, &parameters);
         let name = sealing.map(|(_, name)| name);
         Self {
             document: Document::new(&public, &parameters, &sealed, uuid, name),
@@ -375,8 +375,7 @@ impl Keystore {
         };
         let key = sealing.as_ref().map(SealingKey::expose_bytes);
         passphrase
-            .readings()
-            .find_map(|passphrase| cipher::open(&sealed, passphrase, key, &parameters))
+            .open(|passphrase| cipher::open(&sealed, passphrase, key, &parameters))
             .ok_or_else(|| KeystoreError::WrongPassphrase {
                 path: path.to_owned(),
             })

@@ -2,14 +2,16 @@
 
 use anyhow::{Context, anyhow};
 use quorate_ceremony::{SHARE_FILE, TRANSCRIPT_FILE};
-use quorate_console::ceremony::{directory, transcript};
+use quorate_console::ceremony::directory::Directory;
+use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::keys;
-use quorate_console::output;
+use quorate_console::{keys, output, tell};
 use quorate_crypto::pvss::ChunkTable;
+use quorate_dkg::reshare::Ready;
 use quorate_types::ValidatorIndex;
 use serde::Serialize;
 
+use super::reshare::keep_word;
 use crate::args::RecoverArgs;
 
 #[derive(Serialize)]
@@ -48,8 +50,11 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
         .recover_share(&secret, me, &ChunkTable::new())
         .context("the share cannot be computed: keep all files and report it")
         .or_fail(Kind::Unverified)?;
+    let ceremony = checked.verified.ceremony();
+    // `erase` and `reshare abandon` take a directory that knows its ceremony.
     if !args.out.exists() {
-        directory::make(&args.out).or_fail(Kind::File)?;
+        let prepared = Directory::prepare(&args.out, ceremony, None, &args.encryption_keystore);
+        prepared.or_fail(Kind::File)?;
     }
     let file = args.out.join(SHARE_FILE);
     let is_taken = file.exists();
@@ -62,6 +67,19 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
             failure
         }
     })?;
+    if ceremony.is_reshare() {
+        let transcript = found.hash();
+        let word = Ready {
+            ceremony: ceremony.id(),
+            transcript,
+            member: me,
+            share: share.sign_share(&ceremony.completion_message(&transcript)),
+        };
+        // The key may lie in a backup that cannot be written to.
+        if let Err(error) = keep_word(&args.encryption_keystore, &word) {
+            tell!("warning: `reshare abandon` will not know of this share: {error}");
+        }
+    }
     // Commands that take the directory look for it there.
     let copy = args.out.join(TRANSCRIPT_FILE);
     if !copy.exists() {

@@ -18,6 +18,8 @@ use quorate_files::ceremony_file;
 use super::{define, erase};
 use crate::args::{NewArgs, ReshareCommand};
 
+pub(super) use ready::keep_word;
+
 pub(crate) fn run(command: ReshareCommand, json: bool) -> Result<(), Failure> {
     match command {
         ReshareCommand::New { new, previous } => {

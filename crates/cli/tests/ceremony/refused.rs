@@ -119,6 +119,10 @@ fn strangers_and_other_directories_are_refused() {
     assert!(!desk.path("m4/key").exists());
 
     desk.join(0, "ceremony.json");
+    // As a kill leaves it, before the last file has its name.
+    let [whole, cut] = ["m0/key/ceremony.json", "m0/key/.tmpqaw4Ia"].map(|it| desk.path(it));
+    std::fs::rename(whole, cut).unwrap();
+    desk.join(0, "ceremony.json");
     desk.join(0, "ceremony.json");
     let second = desk.define("second.json", 4, &["--attempt", "1"]);
     assert_ne!(first["ceremony_id"], second["ceremony_id"]);

@@ -150,6 +150,13 @@ fn hand_over(desk: &Desk, old: &Committee, members: usize, name: &str, times: us
     new
 }
 
+/// Removes some files of a folder.
+fn forget(desk: &Desk, folder: &str, is_gone: fn(&str) -> bool) {
+    for file in desk.names(folder).iter().filter(|file| is_gone(file)) {
+        std::fs::remove_file(desk.path(&format!("{folder}/{file}"))).unwrap();
+    }
+}
+
 /// Old shares go, new ones do not.
 fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
     let erase = |share: &str| {
@@ -165,6 +172,23 @@ fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
     // Member 0 had not dealt.
     let late = deal(desk, old, &format!("{name}.json"), 0, "late.bin");
     late.fails(3, &["sealed by"]);
+    // The last one comes late, and has nothing but its encryption key and the transcript.
+    let late = format!("m{}/{name}", new.members - 1);
+    forget(desk, &late, |file| file.contains("ready"));
+    std::fs::remove_dir_all(desk.path(&format!("{late}/key"))).unwrap();
+    let key = ["--encryption-keystore", &format!("{late}/encryption.json")];
+    let recover = ["ceremony", "recover", "--transcript", &new.transcript];
+    let out = ["--out", &format!("{late}/key")];
+    desk.run_cheaply(&[&recover[..], &key, &out].concat()).ok();
+    let abandon = [
+        "ceremony",
+        "reshare",
+        "abandon",
+        "--definition",
+        &format!("{name}.json"),
+    ];
+    let abandoned = desk.run(&[&abandon[..], &key].concat());
+    abandoned.fails(3, &["nothing was erased", "--dir"]);
     for member in 0..new.members {
         let dir = format!("m{member}/{name}/key");
         let erase = ["ceremony", "erase", "--dir", &dir, "--transcript"];
@@ -366,7 +390,15 @@ fn what_an_abandoned_resharing_left_can_be_destroyed() {
     }
     abandon(1, &["--dir", "m1/given-up/key"]).fails(3, &["nothing was erased", "leaves --dir out"]);
     assert_eq!(abandon(1, &[]).json()["share_keystore"], Value::Null);
-    for member in 0..2 {
+    // Killed before it had sealed its share.
+    ready(&desk, &definition, "list.bin", 2, "given-up").ok();
+    for folder in ["m2/given-up", "m2/given-up/key"] {
+        forget(&desk, folder, |it| {
+            it.starts_with("share") || it.contains("ready")
+        });
+    }
+    abandon(2, &["--dir", "m2/given-up/key"]).ok();
+    for member in 0..3 {
         let late = ready(&desk, &definition, "list.bin", member, "given-up");
         late.fails(3, &["sealed by"]);
     }

@@ -166,12 +166,17 @@ fn require_same(path: &Path, ceremony: &Ceremony) -> anyhow::Result<()> {
     for entry in std::fs::read_dir(path).with_context(failed)? {
         let name = entry.with_context(failed)?.file_name();
         ensure!(
-            name == MEMBER,
+            name == MEMBER || is_unfinished(&name),
             "{shown} holds {} and was not made by `quorate ceremony join`: choose an empty or new directory",
             name.display()
         );
     }
     Ok(())
+}
+
+/// Whether it is the name of a file whose writing was cut.
+fn is_unfinished(name: &OsStr) -> bool {
+    name.len() == ".tmpXXXXXX".len() && name.as_encoded_bytes().starts_with(b".tmp")
 }
 
 fn absolute(path: &Path) -> anyhow::Result<PathBuf> {

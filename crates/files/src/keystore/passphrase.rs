@@ -1,6 +1,7 @@
 //! Where the passphrase comes from, and its form.
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use rand_core::CryptoRng;
 use unicode_normalization::UnicodeNormalization;
@@ -25,6 +26,8 @@ pub struct Passphrase {
     normal: Zeroizing<Vec<u8>>,
     /// What its file may also have meant: see [`Passphrase::readings`].
     others: Vec<Self>,
+    /// Which of the readings has opened a key store first.
+    meant: OnceLock<usize>,
 }
 
 impl Passphrase {
@@ -40,6 +43,7 @@ impl Passphrase {
         Self {
             normal,
             others: Vec::new(),
+            meant: OnceLock::new(),
         }
     }
 
@@ -145,7 +149,21 @@ impl Passphrase {
 
     /// The passphrase, and what else may open a key store: the same with the byte-order mark of its file, which may have been sealed
     /// with, and without the spaces that an editor left around it.
-    pub(super) fn readings(&self) -> impl Iterator<Item = &Self> {
+    fn readings(&self) -> impl Iterator<Item = &Self> {
         std::iter::once(self).chain(&self.others)
+    }
+
+    /// What the first reading gives that opens something.
+    pub(super) fn open<T>(&self, open: impl Fn(&Self) -> Option<T>) -> Option<T> {
+        let mut readings = self.readings().enumerate();
+        let (number, opened) = readings.find_map(|(number, it)| Some((number, open(it)?)))?;
+        self.meant.get_or_init(|| number);
+        Some(opened)
+    }
+
+    /// The reading to seal with: that which has opened its owner's other keys, so that one passphrase opens them all.
+    pub(super) fn meant(&self) -> &Self {
+        let meant = self.meant.get().and_then(|it| self.readings().nth(*it));
+        meant.unwrap_or(self)
     }
 }

@@ -267,6 +267,12 @@ fn what_an_editor_leaves_around_a_passphrase_is_no_part_of_it() {
     let spaced = world.write("spaced", "correct horse  \n", 0o600);
     let spaced = Passphrase::from_file(&spaced).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(opened(&spaced, &path), Some(secret.public()));
+    // What is sealed next opens with the passphrase as it was.
+    let next = world.path("next.json");
+    Keystore::seal_identity(&secret, &spaced, ScryptCost::DEVNET, &mut world.rng)
+        .write_new(&next)
+        .unwrap();
+    assert_eq!(opened(&passphrase(), &next), Some(secret.public()));
 
     // Key stores may be sealed with the mark: its file opens them, and only that.
     let old = world.path("old.json");

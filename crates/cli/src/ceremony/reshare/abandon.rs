@@ -30,7 +30,11 @@ pub(crate) fn run(args: &AbandonArgs, json: bool) -> Result<(), Failure> {
     let me = ready::member(&ceremony, &args.encryption_keystore).or_fail(Kind::File)?;
     require_no_other(&args.encryption_keystore, &ceremony).or_fail(Kind::File)?;
     let share = args.dir.as_deref().map(|dir| share(args, dir, &ceremony));
-    let share = share.transpose().or_fail(Kind::File)?;
+    // `reshare ready` may have been killed before it had sealed one.
+    let share = share
+        .transpose()
+        .or_fail(Kind::File)?
+        .filter(|it| it.exists());
     if share.is_none() && ready::kept(&args.encryption_keystore, &ceremony.id()).exists() {
         let error = anyhow!(
             "nothing was erased: this member said that it is ready, so the hand-over may have come to its end. If it did \

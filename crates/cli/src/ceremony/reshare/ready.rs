@@ -55,7 +55,7 @@ pub(crate) fn run(args: &ReadyArgs, json: bool) -> Result<(), Failure> {
         Directory::prepare(&args.dir, ceremony, None, &args.encryption_keystore)?;
         let file = args.dir.join("share.json");
         keys::seal_share(&share, &file, &passphrase, args.scrypt.cost())?;
-        write_file(&kept, &word.to_bytes(), Audience::Owner, Existing::Replace)?;
+        keep_word(&args.encryption_keystore, &word)?;
         let ready = args.dir.join("ready.bin");
         write_once(&ready, &word.to_bytes())?;
         anyhow::Ok((file, ready))
@@ -116,6 +116,17 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Ready> {
     let bytes = read_bounded(path, READY_BYTES_MAX)?;
     Ready::from_bytes(&bytes)
         .with_context(|| format!("{} is no word of a member, or was cut off", path.display()))
+}
+
+/// Notes that an encryption key has given a share of a resharing.
+pub(crate) fn keep_word(encryption: &Path, word: &Ready) -> anyhow::Result<()> {
+    let (path, bytes) = (kept(encryption, &word.ceremony), word.to_bytes());
+    Ok(write_file(
+        &path,
+        &bytes,
+        Audience::Owner,
+        Existing::Replace,
+    )?)
 }
 
 /// Where it is kept for which list this member is ready: beside its encryption key, which serves one ceremony.
