@@ -263,6 +263,21 @@ tests:
               summary: "the beacon has stopped shard 2: payments from it wait, and those to it are refused"
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateshardstopped
 
+  - name: one member lacks old rounds of randomness, and one the newest
+    interval: 1m
+    input_series:
+      - { series: 'quorate_random_rounds_late{instance="a"}', values: "9000-1000x8" }
+      - { series: 'quorate_random_rounds_late{instance="b"}', values: "1x8" }
+    alert_rule_test:
+      - { alertname: QuorateRoundsLate, eval_time: 4m }
+      - alertname: QuorateRoundsLate
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: a lacks 3000 rounds of randomness
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateroundslate
+
   - name: one oracle falls silent, one halts for a moment, and one has never begun
     interval: 30s
     input_series:

@@ -166,6 +166,15 @@ groups:
           summary: "{{ $labels.instance }} has no price of feed {{ $labels.feed }} to trade or liquidate on"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratefeedout
 
+      - alert: QuorateRoundsLate
+        expr: quorate_random_rounds_late > 10
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} lacks {{ $value }} rounds of randomness"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quorateroundslate
+
       # By the word of those who are there: a member that is gone keeps the version that it had.
       - alert: QuorateVersionsDiffer
         expr: >
