@@ -267,7 +267,9 @@ pub(crate) const fn if_damaged(error: &NodeError) -> Option<&'static str> {
     use TablesError::{Corrupt, Damaged, NotTables};
     match error {
         NodeError::Tables(Corrupt | Damaged { .. } | NotTables)
-        | NodeError::Log(WalError::Corrupt { .. } | WalError::MissingSegment { .. }) => Some(
+        | NodeError::Log(
+            WalError::Corrupt { .. } | WalError::MissingSegment { .. } | WalError::NoSuchRecord(_),
+        ) => Some(
             "Move log, tables.redb and store-id out of the data directory, and start once with --lost-disk. Leave the rest: the only \
              share may be there",
         ),

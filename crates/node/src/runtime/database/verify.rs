@@ -175,16 +175,18 @@ fn log(
             });
         }
     })?;
-    match bad {
-        Some(fault) => Err(fault),
-        None => Ok(Some((
-            reader,
-            Good {
-                checked: records,
-                note: torn(&found),
-            },
-        ))),
+    if let Some(fault) = bad {
+        return Err(fault);
     }
+    // A start reads on from there. Tables that cannot say where are told of with the certificates.
+    if let Some(position) = Archive::restore(tables).ok().and_then(|it| it.replay_from) {
+        reader.read(position)?;
+    }
+    let good = Good {
+        checked: records,
+        note: torn(&found),
+    };
+    Ok(Some((reader, good)))
 }
 
 fn torn(found: &Recovered) -> Option<String> {

@@ -87,7 +87,7 @@ pub(super) fn tables_in(committee: &Committee, data: &Path) -> Tables {
     tables_of(committee, data, 0)
 }
 
-fn tables_of(committee: &Committee, data: &Path, index: u16) -> Tables {
+pub(super) fn tables_of(committee: &Committee, data: &Path, index: u16) -> Tables {
     let random = std::fs::read(data.join("store-id")).unwrap();
     let id = Blake3::new(DomainTag::Store)
         .chain(committee.chain())
@@ -291,6 +291,17 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
         ),
         "{fault}"
     );
+    // It ends before the place from which a start reads on.
+    for later in &segments[1..] {
+        std::fs::remove_file(later).unwrap();
+    }
+    std::fs::write(&segments[0], &first[..64]).unwrap();
+    let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Log);
+    let is_gone = matches!(
+        fault,
+        Fault::Unreadable(NodeError::Log(WalError::NoSuchRecord(_)))
+    );
+    assert!(is_gone, "{fault}");
 }
 
 /// A copy of a data directory in whose tables one bit of a row has turned over.
