@@ -210,6 +210,12 @@ impl PeerTls {
         Some((*self.known.get(&identity)?, identity))
     }
 
+    /// The index under which a guest is dialled.
+    pub(crate) fn guest(&self, identity: &IdentityKey) -> Option<ValidatorIndex> {
+        let index = self.known.get(identity).copied();
+        index.filter(|index| self.is_guest(*index))
+    }
+
     /// Whether an index stands for a guest.
     pub(super) fn is_guest(&self, index: ValidatorIndex) -> bool {
         index.position() >= self.seats

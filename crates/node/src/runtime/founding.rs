@@ -1,6 +1,7 @@
 //! Where nobody sits any more. Whom the beacon has drawn for a lost shard enrols on the beacon's log, gets its share from the dealings there,
 //! and says so (SH20). Whoever still has the shard's state learns from the beacon's record who goes on, and tells the others.
 
+use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +26,6 @@ use super::dealings::{Pieces, Source, beacon, share_of};
 use super::error::NodeError;
 use super::seats::{Applicant, kept};
 use super::shared::Shared;
-use super::standing_by::StandingBy;
 use super::term;
 use crate::carrier::{Draws, Remote};
 use crate::kept::Kept;
@@ -310,14 +310,17 @@ impl Shared {
     }
 }
 
-/// Looks at the beacon now and then, while a validator waits for a seat.
-pub(super) async fn look_now_and_then(founder: &mut Option<Founder>, shown: &StandingBy) {
-    match founder {
-        Some(founder) => loop {
-            founder.look().await;
-            shown.tell_of_lost_shard(founder.told);
-            tokio::time::sleep(PAUSE).await;
-        },
-        None => std::future::pending().await,
+/// Looks at the beacon now and then, while a validator waits for a seat or for a state. `tell` hears how it stands with a lost shard.
+pub(super) async fn look_now_and_then(
+    founder: Option<Founder>,
+    tell: impl Fn(Option<&'static str>),
+) -> Infallible {
+    let Some(mut founder) = founder else {
+        return std::future::pending().await;
+    };
+    loop {
+        founder.look().await;
+        tell(founder.told);
+        tokio::time::sleep(PAUSE).await;
     }
 }

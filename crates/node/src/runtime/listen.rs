@@ -289,6 +289,21 @@ pub(crate) fn peer_channels(
     Ok(channels)
 }
 
+/// The same to the peers of the configuration that are no members.
+#[inline]
+pub(crate) fn guest_channels(
+    config: &Config,
+    tls: &PeerTls,
+) -> Result<Vec<(ValidatorIndex, Channel)>, NodeError> {
+    let mut channels = Vec::new();
+    for peer in &config.peers {
+        if let Some(index) = tls.guest(&peer.identity) {
+            channels.push((index, peer_channel(tls, index, &peer.address)?));
+        }
+    }
+    Ok(channels)
+}
+
 /// The connections over these channels.
 pub(crate) fn connect_peers(
     channels: &[(ValidatorIndex, Channel)],

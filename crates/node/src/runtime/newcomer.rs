@@ -29,13 +29,15 @@ use crate::random::generator;
 
 /// How many heights an enrolment may take to be ordered before it is sent again. A chain that stands still gets one.
 const AGAIN_AFTER: u64 = 10;
+/// How many answers in a row may show no new height before the next validator is asked: this one may be cut off from the others.
+const STILL_MAX: u32 = 10;
 
 /// What to see to while nobody has answered for this chain.
 const WHERE: &str = "`enrol_at`, or `shards`, must name the public listener of a member of this genesis file's chain";
 
 /// Enrols while it stands by.
 pub(crate) struct Newcomer<'a> {
-    /// Of validators of the chain. One is asked until it fails.
+    /// Of validators of the chain. One is asked until it fails, or stands still.
     channels: Vec<(String, Channel)>,
     genesis: &'a Genesis,
     /// The newest term that is known here, unless it is the first.
@@ -52,6 +54,8 @@ pub(crate) struct Newcomer<'a> {
     is_confirmed: bool,
     /// The height at which the validator that is asked took an enrolment.
     sent: Option<Height>,
+    /// The height in the last answer, and how many before it had the same.
+    still: (Height, u32),
 }
 
 impl<'a> Newcomer<'a> {
@@ -94,6 +98,7 @@ impl<'a> Newcomer<'a> {
             failed: 0,
             is_confirmed: false,
             sent: None,
+            still: (Height(0), 0),
         }))
     }
 
@@ -108,6 +113,10 @@ impl<'a> Newcomer<'a> {
             Ok((term, story)) => {
                 self.failed = 0;
                 shown.tell(&story);
+                if self.still.1 >= STILL_MAX {
+                    self.channels.rotate_left(1);
+                    self.still.1 = 0;
+                }
                 term
             }
             Err(error) => {
@@ -168,6 +177,13 @@ impl<'a> Newcomer<'a> {
         }
         let progress =
             progress.map_err(|_| "the committee of this chain does not change by itself")?;
+        let (height, times) = self.still;
+        let times = if height == progress.height {
+            times + 1
+        } else {
+            0
+        };
+        self.still = (progress.height, times);
         let own = self.identity.public();
         let sits = progress.sitting.iter().any(|sitter| sitter.identity == own);
         if !sits && !progress.is_expected(&own) {

@@ -32,6 +32,7 @@ use super::error::NodeError;
 use super::inbox::{CoreStopped, Inbox};
 use super::rival::Word;
 use super::shared::{Shared, Window};
+use super::sync::Lag;
 use crate::journey::{self, Step};
 use crate::metrics::PeerLabel;
 use crate::net::{Allowance, Patience, Traffic, peer_client};
@@ -63,6 +64,7 @@ pub(crate) struct Peer {
     /// What its stream may cost.
     allowance: Arc<Allowance>,
     patience: Arc<Patience>,
+    lag: Lag,
 }
 
 /// How far one stream has been read.
@@ -121,6 +123,7 @@ impl Peer {
             index,
             sync: super::sync::client(channel.clone()),
             client: peer_client(channel),
+            lag: shared.lag,
             shared,
             inbox,
             version: String::new(),
@@ -303,12 +306,14 @@ impl Peer {
             .map(|round| round.load(Ordering::Relaxed));
         let held = held.max().unwrap_or_default().max(shared.own_round().0);
         let pruned = answer.lowest_available_round() > held + 1;
-        let behind = if pruned { 0 } else { shared.behind_heights };
+        let (own, theirs) = (shared.archive.certified(), answer.certified_height());
+        let borne = self.lag.borne(theirs.saturating_sub(own.0));
+        let behind = if pruned { 0 } else { borne };
         let far = |height: Height| {
             let least = shared.archive.certified().0;
             height.0 > least.saturating_add(behind)
         };
-        if !far(Height(answer.certified_height())) {
+        if !far(Height(theirs)) {
             return None;
         }
         let request = GetSyncPointRequest { height: None };

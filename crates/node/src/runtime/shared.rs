@@ -44,7 +44,7 @@ use super::randomness::Randomness;
 use super::readiness::Vitals;
 use super::rival::Rival;
 use super::room::Room;
-use super::sync::Points;
+use super::sync::{Lag, Points};
 use super::waiting;
 use super::workers::Workers;
 use crate::api::{Head, ViewError};
@@ -124,7 +124,7 @@ pub(crate) struct Shared {
     /// What proves that a peer's point, or certificate, is the committee's.
     pub(crate) trust: Trust,
     /// How many heights behind f + 1 peers this node joins at the tip.
-    pub(crate) behind_heights: u64,
+    pub(crate) lag: Lag,
     pub(crate) tables: Arc<Tables>,
     pub(crate) pool: Mutex<Pool>,
     pub(crate) backlog: Backlog,
@@ -229,7 +229,7 @@ pub(crate) struct Parts {
     pub(crate) trust: Trust,
     pub(crate) term: Option<Term>,
     pub(crate) points: Points,
-    pub(crate) behind_heights: u64,
+    pub(crate) lag: Lag,
     pub(crate) tables: Arc<Tables>,
     pub(crate) pool: Pool,
     pub(crate) admission: Admission,
@@ -263,7 +263,7 @@ impl Shared {
             drawn: Drawn::default(),
             config: parts.config,
             trust: parts.trust,
-            behind_heights: parts.behind_heights,
+            lag: parts.lag,
             genesis: parts.genesis,
             vitals: Vitals::new(&parts.committee),
             rival: parts.rival,

@@ -12,7 +12,7 @@ use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_ledger::{Admission, AdmissionLimits};
 use quorate_store::disk::{AnyDisk, MemoryDisk, OsDisk};
-use quorate_sync::Trust;
+use quorate_sync::{Term, Trust};
 use quorate_types::{Committee, RulesNumber};
 use quorate_validator::{BlsCryptography, Cryptography, KeyError, Pool};
 use tokio::sync::{mpsc, oneshot};
@@ -25,6 +25,7 @@ use super::archive::Archive;
 use super::blocks::BlockIndex;
 use super::error::NodeError;
 use super::evidence::EvidenceFile;
+use super::founding::Founder;
 use super::listen::Listeners;
 use super::ports::Ports;
 use super::pruning::Floor;
@@ -33,7 +34,7 @@ use super::rival::Rival;
 use super::room::Room;
 use super::shared::{Channels, EXECUTION_QUEUE, JOURNAL_QUEUE, Parts, Shared};
 use super::store::{Disks, Owner};
-use super::sync::Points;
+use super::sync::{Lag, Points};
 use super::workers::Workers;
 use super::{
     CORE, Node, carrier, core, dealer, execution, founding, inbox, journal, knowledge, listen,
@@ -43,7 +44,7 @@ use crate::api::Head;
 use crate::metrics::{Metrics, gauge};
 use crate::net::PeerTls;
 use crate::open_files;
-use entry::{Entry, Past, sync_clients};
+use entry::{Entered, Entry, Past, sync_clients};
 use options::pool_limits;
 use seat::Seat;
 
@@ -165,6 +166,13 @@ impl Node {
         let (data_dir, segment_bytes) = (&config.data_dir, config.pruning.segment_bytes);
         let mut opened = store::open(data_dir, disks, owner, segment_bytes, &room)?;
         let channels_to = listen::peer_channels(&config, &committee, me, &tls)?;
+        let survivors = match seat.term.as_ref().is_some_and(Term::is_refounded) {
+            true => listen::guest_channels(&config, &tls)?,
+            false => Vec::new(),
+        };
+        let known_rules = how.rules.unwrap_or(RulesNumber::NEWEST);
+        let founder = || Founder::new(&config, &genesis, own_secrets.duplicate(), known_rules);
+        let (founder_while_joining, founder) = (founder()?, founder()?);
         let mut trust = Trust::new(committee.clone(), genesis.rule).map_err(NodeError::GroupKey)?;
         if let Some(term) = &seat.term {
             trust = trust.after(term.certificate.clone());
@@ -177,14 +185,18 @@ impl Node {
             past,
             trust: &trust,
             peers: &channels_to,
+            survivors: &survivors,
             listeners: &listeners,
             metrics: &metrics,
         };
-        let (mut restored, lost) = entry.run(&mut opened).await?;
+        let Entered {
+            mut restored,
+            lost,
+            has_joined,
+        } = entry.run(&mut opened, founder_while_joining).await?;
         let floor = Floor::restore(&opened.tables)?;
         let mut waiting = waiting::read(&opened.tables)?;
         let ledger = recovery::ledger(&genesis, &restored, &opened.tables)?;
-        let known_rules = how.rules.unwrap_or(RulesNumber::NEWEST);
         let rules = ledger.snapshot().rules_number();
         knowledge::require(rules, known_rules)?;
         let archive = Archive::new(
@@ -223,7 +235,7 @@ impl Node {
                 ledger.snapshot(),
                 std::mem::take(&mut restored.tail),
             ),
-            behind_heights: config.sync.behind_heights,
+            lag: Lag::new(config.sync.behind_heights, has_joined),
             tables: opened.tables,
             pool: Pool::new(pool_limits(&config)),
             admission: Admission::new(me, ledger.snapshot(), AdmissionLimits::default())
@@ -312,13 +324,11 @@ impl Node {
         servers.extend(listen::follow_peers(peers, fetches, &shared, &stop));
         let backfill = sync::Backfill {
             shared: Arc::clone(&shared),
-            peers: sync_clients(&channels_to),
+            peers: sync_clients(&[channels_to, survivors].concat()),
         };
         let history = sync::run_history(backfill, stop.clone());
         servers.push(threads::spawn_task("history", &fatal_in, history));
         servers.extend(carrier::start(&shared, carriers, &stop));
-        let founder = own_secrets.duplicate();
-        let founder = founding::Founder::new(&config, &shared.genesis, founder, known_rules)?;
         if let Some(founder) = founder {
             let founder = founding::run(founder, Arc::clone(&shared), stop.clone());
             servers.push(threads::spawn_task("founder", &fatal_in, founder));

@@ -2,6 +2,7 @@
 
 mod history;
 mod join;
+mod lag;
 mod own;
 mod parts;
 mod points;
@@ -10,6 +11,7 @@ mod withdrawals;
 
 pub(crate) use history::{Backfill, run as run_history};
 pub(crate) use join::{Client, Join, client};
+pub(crate) use lag::Lag;
 pub(crate) use own::carry_over;
 pub(crate) use points::Points;
 pub(crate) use shown::Shown;

@@ -7,6 +7,8 @@
 
 mod ending;
 mod leaving;
+mod survivor;
+mod word;
 
 use std::io::ErrorKind;
 use std::path::Path;

@@ -12,6 +12,7 @@ use super::seat::Seat;
 use crate::metrics::Metrics;
 use crate::runtime::archive::{Archive, Restored};
 use crate::runtime::error::NodeError;
+use crate::runtime::founding::{Founder, look_now_and_then};
 use crate::runtime::listen::Listeners;
 use crate::runtime::store::Store;
 use crate::runtime::term::{self, Begun};
@@ -51,13 +52,29 @@ pub(super) struct Entry<'a> {
     pub(super) past: Past,
     pub(super) trust: &'a Trust,
     pub(super) peers: &'a [(ValidatorIndex, Channel)],
+    /// Who has no seat, and may have the state that a lost shard's term begins with.
+    pub(super) survivors: &'a [(ValidatorIndex, Channel)],
     pub(super) listeners: &'a Listeners,
     pub(super) metrics: &'a Metrics,
 }
 
+/// A store in its term.
+pub(super) struct Entered {
+    /// What the tables hold.
+    pub(super) restored: Restored,
+    /// The validator may have said what its log does not know.
+    pub(super) lost: bool,
+    /// The state is a peer's.
+    pub(super) has_joined: bool,
+}
+
 impl Entry<'_> {
-    /// Gives what the tables hold then, and whether the validator may have said what its log does not know.
-    pub(super) async fn run(self, opened: &mut Store) -> Result<(Restored, bool), NodeError> {
+    /// The `founder` enrols while the validator waits for a state: nobody may be left to give one.
+    pub(super) async fn run(
+        self,
+        opened: &mut Store,
+        founder: Option<Founder>,
+    ) -> Result<Entered, NodeError> {
         let Self {
             config,
             genesis,
@@ -87,9 +104,14 @@ impl Entry<'_> {
         }
         restored = Archive::restore(&opened.tables)?;
         let lost = told_lost || (ran && begun != Begun::Before);
+        let before = restored.certified;
         if how.join || begun == Begun::Missing {
             let begins = of.filter(|_| begun == Begun::Missing);
-            self.join(opened, &restored, begins, lost).await?;
+            tokio::select! {
+                biased;
+                joined = self.join(opened, &restored, begins, lost) => joined?,
+                never = look_now_and_then(founder, drop) => match never {},
+            }
             restored = Archive::restore(&opened.tables)?;
         }
         if lost {
@@ -110,7 +132,11 @@ impl Entry<'_> {
             forgetting::release_last(config, runner);
             started::mark(config, runner)?;
         }
-        Ok((restored, lost))
+        Ok(Entered {
+            has_joined: restored.certified > before,
+            restored,
+            lost,
+        })
     }
 
     /// Takes a peer's state, which is at least that with which a term `begins`.
@@ -136,6 +162,7 @@ impl Entry<'_> {
             trust: self.trust,
             tables: &opened.tables,
             peers: sync_clients(self.peers),
+            survivors: sync_clients(self.survivors),
             faults: usize::from(committee.faults()),
             start: committee.start().height,
             above: restored.certified,

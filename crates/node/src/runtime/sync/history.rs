@@ -7,6 +7,7 @@ use quorate_rpc::peer::v1::GetCertificatesRequest;
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
 use quorate_sync::{History, HistoryError, Keys, Term};
 use quorate_types::{Certificate, CodecError, Decode, Height, ValidatorIndex};
+use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use super::super::error::NodeError;
@@ -18,6 +19,8 @@ use crate::tasks;
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause once no peer had anything.
 const PAUSE: Duration = Duration::from_secs(2);
+/// The pause in a row before which the operator is told.
+const PAUSES_TOLD: u64 = 30;
 
 /// Whom to ask.
 pub(crate) struct Backfill {
@@ -39,7 +42,17 @@ enum Refusal {
 /// Runs until no certificate and no withdrawal is missing, or the node stops. Nothing else waits for it.
 pub(crate) async fn run(backfill: Backfill, stop: CancellationToken) {
     let fill = async {
-        let count = backfill.fill().await?;
+        // Withdrawals above a gap that nobody fills do not wait for it.
+        let is_stuck = Notify::new();
+        let meanwhile = async {
+            is_stuck.notified().await;
+            withdrawals::fill(&backfill.shared, &backfill.peers).await?;
+            std::future::pending().await
+        };
+        let count = tokio::select! {
+            count = backfill.fill(&is_stuck) => count?,
+            failed = meanwhile => return failed,
+        };
         if count > 0 && !*backfill.shared.archive.has_new_gap() {
             tracing::info!(count, "certificates of the whole history are here");
         }
@@ -51,8 +64,8 @@ pub(crate) async fn run(backfill: Backfill, stop: CancellationToken) {
 }
 
 impl Backfill {
-    /// Returns how many certificates were fetched.
-    async fn fill(&self) -> Result<u64, NodeError> {
+    /// Returns how many certificates were fetched. Says when no peer has the next ones.
+    async fn fill(&self, is_stuck: &Notify) -> Result<u64, NodeError> {
         let archive = &self.shared.archive;
         let lowest = archive.lowest();
         if lowest <= Height(1) {
@@ -63,7 +76,7 @@ impl Backfill {
             .ok_or(NodeError::MissingHeight(lowest))?;
         let mut history = History::below(&header);
         let mut able: Vec<bool> = vec![true; self.peers.len()];
-        let (mut turn, mut silent, mut count) = (0, 0, 0);
+        let (mut turn, mut silent, mut pauses, mut count) = (0, 0, 0_u64, 0);
         while let Some(wanted) = history.wanted() {
             if *archive.has_new_gap() {
                 // The node is about to start again, and goes on from there.
@@ -85,7 +98,7 @@ impl Backfill {
             }
             match self.ask(peer, wanted, &mut history).await? {
                 Ok(fetched) => {
-                    (silent, count) = (0, count + fetched);
+                    (silent, pauses, count) = (0, 0, count + fetched);
                 }
                 Err(Refusal::Silent) => silent += 1,
                 Err(refusal) => {
@@ -94,7 +107,11 @@ impl Backfill {
                 }
             }
             if silent >= self.peers.len() {
-                silent = 0;
+                (silent, pauses) = (0, pauses + 1);
+                is_stuck.notify_one();
+                if pauses == PAUSES_TOLD {
+                    tracing::warn!(height = %wanted, "no peer gives the certificates up to this height");
+                }
                 tokio::time::sleep(PAUSE).await;
             }
         }

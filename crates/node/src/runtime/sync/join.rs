@@ -75,6 +75,8 @@ pub(crate) struct Join<'a> {
     pub(crate) peers: Vec<(ValidatorIndex, Client)>,
     /// Most liars among them.
     pub(crate) faults: usize,
+    /// Others, who may have the state that a lost shard's term begins with. They are asked for that alone, and witness nothing.
+    pub(crate) survivors: Vec<(ValidatorIndex, Client)>,
     /// The height above which the term begins.
     pub(crate) start: Height,
     /// The height that this node has reached: only a higher point is of use.
@@ -146,7 +148,10 @@ impl Join<'_> {
                 } else {
                     "no peer offers"
                 };
-                let story = format!("{who} a point above height {} yet", self.above);
+                let mut story = format!("{who} a point above height {} yet", self.above);
+                if self.begins.is_some_and(Term::is_refounded) {
+                    story.push_str("; if no member has the lost shard's state, list a validator that has it under `peers`");
+                }
                 self.shown.tell(story.clone());
                 tracing::info!("state sync: {story}");
                 self.look_for_term().await?;
@@ -204,9 +209,7 @@ impl Join<'_> {
     }
 
     fn client(&self, index: ValidatorIndex) -> Client {
-        let (_, client) = self
-            .peers
-            .iter()
+        let (_, client) = (self.peers.iter().chain(&self.survivors))
             .find(|(peer, _)| *peer == index)
             .expect("only peers offer points");
         client.clone()

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use quorate_rpc::peer::v1::GetWithdrawalsRequest;
 use quorate_store::tables::Batch;
 use quorate_sync::{MissingWithdrawals, Withdrawal};
-use quorate_types::{CodecError, Decode, ValidatorIndex};
+use quorate_types::{CodecError, Decode, Height, ValidatorIndex};
 
 use super::super::archive::withdrawals;
 use super::super::error::NodeError;
@@ -35,7 +35,7 @@ enum Refusal {
     Unproved(u64),
 }
 
-/// Runs until none is missing. Headers must be there before.
+/// Runs until none is missing. Each needs the header of its height.
 pub(super) async fn fill(
     shared: &Arc<Shared>,
     peers: &[(ValidatorIndex, Client)],
@@ -63,7 +63,7 @@ pub(super) async fn fill(
         })
         .await?;
         let Some(lowest) = lowest else { break };
-        if pause == PAUSE_TOLD {
+        if pause == PAUSE_TOLD && shared.archive.lowest() <= Height(1) {
             let count = missing.count();
             tracing::warn!(count, lowest, "no peer has the proofs of some withdrawals");
         }
@@ -113,8 +113,8 @@ async fn ask_all(
             continue;
         }
         match blocking(shared, move |shared| keep(shared, gap, &encoded)).await? {
-            Ok(numbers) => {
-                turns.extend(numbers.last().map(|last| (asked, last + 1)));
+            Ok((numbers, next)) => {
+                turns.push_back((asked, next));
                 numbers.into_iter().for_each(|number| missing.found(number));
             }
             Err(refusal) => tracing::warn!(%peer, %refusal, "a peer's withdrawals are refused"),
@@ -132,12 +132,12 @@ async fn ask(mut client: Client, numbers: &Range<u64>) -> Option<Vec<Bytes>> {
     Some(answer.ok()?.ok()?.into_inner().withdrawals)
 }
 
-/// Verifies and stores an answer, as far as there are headers for it. Gives the numbers, ascending.
+/// Verifies and stores an answer, as far as there are headers for it. Gives the numbers of those, and the first after the answer.
 fn keep(
     shared: &Shared,
     mut wanted: Range<u64>,
     encoded: &[Bytes],
-) -> Result<Result<Vec<u64>, Refusal>, NodeError> {
+) -> Result<Result<(Vec<u64>, u64), Refusal>, NodeError> {
     let mut proved = Vec::new();
     for bytes in encoded.iter().take(WITHDRAWALS_MAX) {
         let withdrawal = match Withdrawal::from_bytes(bytes) {
@@ -158,5 +158,6 @@ fn keep(
     let mut batch = Batch::new();
     withdrawals::put(&mut batch, &proved);
     shared.tables.commit(&batch)?;
-    Ok(Ok(proved.iter().map(Withdrawal::number).collect()))
+    let numbers = proved.iter().map(Withdrawal::number).collect();
+    Ok(Ok((numbers, wanted.start)))
 }

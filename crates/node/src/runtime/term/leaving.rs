@@ -3,7 +3,6 @@
 //! Whoever leaves may be the only one that has the certificate with which the next committee begins. So it says who sits until enough
 //! of those who do have shown that they know: one honest one among them is enough for the others.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -11,19 +10,11 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use quorate_files::config::{Config, Peer};
 use quorate_files::secrets::Secrets;
-use quorate_ledger::StateChunk;
 use quorate_rpc::peer::v1::GetTermRequest;
-use quorate_sync::{CommitRecord, Point, Term};
+use quorate_sync::Term;
 use quorate_types::limits::COMMITTEE_MAX;
-use quorate_types::{
-    Certificate, Committee, Genesis, Hash32, Height, IdentityKey, RulesNumber, SortedSet,
-    ValidatorIndex,
-};
-use tokio::net::TcpListener;
-use tokio::task::JoinHandle;
+use quorate_types::{Committee, Genesis, IdentityKey, RulesNumber, SortedSet, ValidatorIndex};
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
-use tonic::service::Routes;
 
 use super::super::addresses::unlisted;
 use super::super::error::NodeError;
@@ -32,11 +23,10 @@ use super::super::newcomer::Newcomer;
 use super::super::seats::{kept, may_sit};
 use super::super::standing_by::{StandingBy, warn_of_taken};
 use super::super::sync::{Client, client};
+use super::word::Word;
 use super::{verified, write};
 use crate::StartOptions;
-use crate::api::{Drain, SyncApi, SyncSource, ViewError};
-use crate::net::{PeerTls, peer_channel, serve_members};
-use crate::tasks;
+use crate::net::{PeerTls, peer_channel};
 
 /// How long a peer may take to say which committee sits.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -65,7 +55,7 @@ pub(crate) async fn stand_by(
     let mut newcomer = Newcomer::new(config, genesis, term, secrets, how.lost_disk)?;
     let own = secrets.identity.public();
     let shown = StandingBy::begin(config, genesis.chain_id(), own).await;
-    warn_of_taken(&config.listen, word.server.is_some());
+    warn_of_taken(&config.listen, word.listens());
     shown.note_seat(committee.index_of(&own).is_some());
     let newest = AtomicU64::new(committee.epoch().0);
     let sits = |term: &Term| {
@@ -84,7 +74,7 @@ pub(crate) async fn stand_by(
         );
     }
     let rules = RulesNumber::NEWEST;
-    let mut founder = Founder::new(config, genesis, secrets.duplicate(), rules)?;
+    let founder = Founder::new(config, genesis, secrets.duplicate(), rules)?;
     let until = Instant::now() + AGAIN_AFTER;
     let waiting = async {
         let mut others = Vec::new();
@@ -118,7 +108,7 @@ pub(crate) async fn stand_by(
     let found = tokio::select! {
         found = waiting => found,
         () = shown.stop_requested() => Err(NodeError::StopRequested),
-        () = look_now_and_then(&mut founder, &shown) => unreachable!("it goes on for ever"),
+        never = look_now_and_then(founder, |story| shown.tell_of_lost_shard(story)) => match never {},
     };
     shown.end().await;
     word.end().await;
@@ -219,98 +209,4 @@ fn peers(
         peers.push((peer.identity, client(channel)));
     }
     Ok(peers)
-}
-
-/// The peers' listener of somebody who knows which committee sits, and nothing else.
-struct Word {
-    stop: CancellationToken,
-    server: Option<JoinHandle<()>>,
-}
-
-impl Word {
-    /// Listens, if there is anything to tell.
-    async fn spread(
-        config: &Config,
-        genesis: &Genesis,
-        term: Option<&Term>,
-        secrets: &Secrets,
-    ) -> Result<Self, NodeError> {
-        let stop = CancellationToken::new();
-        let Some(term) = term else {
-            return Ok(Self { stop, server: None });
-        };
-        let own = secrets.identity.public();
-        let members = term.committee.members().iter();
-        let members = members.map(|member| member.identity);
-        let tls = PeerTls::for_newcomer(
-            &genesis.chain_id(),
-            genesis.shard,
-            &secrets.identity,
-            members.filter(|identity| *identity != own),
-        )?;
-        let address = config.listen.peer;
-        let listener = TcpListener::bind(address).await;
-        let listener = listener.map_err(|error| NodeError::Listen {
-            what: "peer",
-            address: address.into(),
-            error,
-        })?;
-        let services = Routes::new(SyncApi::new(Arc::new(Told(term.clone()))).into_server());
-        let stopped = stop.clone().cancelled_owned();
-        let server = tasks::spawn(async move {
-            let served =
-                serve_members(listener, Arc::new(tls), services, Drain::default(), stopped);
-            if let Err(error) = served.await {
-                tracing::error!(%error, "the peers' listener ended");
-            }
-        });
-        Ok(Self {
-            stop,
-            server: Some(server),
-        })
-    }
-
-    /// Frees the address.
-    async fn end(mut self) {
-        self.stop.cancel();
-        if let Some(server) = self.server.take() {
-            let _ = server.await;
-        }
-    }
-}
-
-impl Drop for Word {
-    fn drop(&mut self) {
-        self.stop.cancel();
-    }
-}
-
-/// Knows which committee sits.
-struct Told(Term);
-
-impl SyncSource for Told {
-    fn term(&self) -> Option<Term> {
-        Some(self.0.clone())
-    }
-
-    async fn point(&self, _: Option<Height>) -> Result<Option<Point>, ViewError> {
-        Ok(None)
-    }
-
-    async fn commits(
-        &self,
-        _: Height,
-        _: Height,
-        _: usize,
-    ) -> Result<Option<Vec<Arc<CommitRecord>>>, ViewError> {
-        Ok(None)
-    }
-
-    async fn chunk(&self, _: Height, _: Hash32, _: usize) -> Result<Option<StateChunk>, ViewError> {
-        Ok(None)
-    }
-
-    async fn certificates_to(&self, _: Height, _: u32) -> Result<Vec<Certificate>, ViewError> {
-        Err(ViewError::NotReady)
-    }
 }

@@ -29,7 +29,14 @@ pub(super) struct Word {
 /// Runs as long as the test.
 pub(super) struct Beacon {
     address: SocketAddr,
-    asked: Arc<AtomicU64>,
+    asked: Arc<Asked>,
+}
+
+/// How often it was asked.
+#[derive(Default)]
+struct Asked {
+    word: AtomicU64,
+    seats: AtomicU64,
 }
 
 impl Beacon {
@@ -58,7 +65,14 @@ impl Beacon {
     /// Waits until a validator has heard the word, and has gone on to ask again.
     pub(super) async fn until_passed_over(&self) {
         until("the beacon is asked again", || async {
-            self.asked.load(Ordering::Relaxed) >= 2
+            self.asked.word.load(Ordering::Relaxed) >= 2
+        })
+        .await;
+    }
+
+    pub(super) async fn until_asked_for_seats(&self) {
+        until("the beacon is asked whom it has drawn", || async {
+            self.asked.seats.load(Ordering::Relaxed) > 0
         })
         .await;
     }
@@ -66,7 +80,7 @@ impl Beacon {
 
 struct Service {
     word: Word,
-    asked: Arc<AtomicU64>,
+    asked: Arc<Asked>,
 }
 
 type Answer<T> = Result<Response<T>, Status>;
@@ -74,7 +88,7 @@ type Answer<T> = Result<Response<T>, Status>;
 #[tonic::async_trait]
 impl BeaconService for Service {
     async fn get_beacon(&self, _: Request<GetBeaconRequest>) -> Answer<GetBeaconResponse> {
-        self.asked.fetch_add(1, Ordering::Relaxed);
+        self.asked.word.fetch_add(1, Ordering::Relaxed);
         // All other shards have gone over to their keys.
         let others = self.word.record.shards[1..].iter().map(|key| BeaconShard {
             shard: key.shard.0,
@@ -99,6 +113,7 @@ impl BeaconService for Service {
         &self,
         _: Request<GetDrawnSeatsRequest>,
     ) -> Answer<GetDrawnSeatsResponse> {
+        self.asked.seats.fetch_add(1, Ordering::Relaxed);
         Err(Status::unavailable("nobody is drawn"))
     }
 

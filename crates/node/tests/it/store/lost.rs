@@ -1,6 +1,7 @@
 //! A shard whose committee is lost goes on with another one, of which one member has the state (SH20). The test speaks for the beacon.
 
 mod afterwards;
+mod survivor;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

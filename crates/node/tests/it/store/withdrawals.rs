@@ -8,14 +8,16 @@ use quorate_node::database::{self, Fault, Part};
 use quorate_settlement::simulation::QUOTE;
 use quorate_settlement::{Body, SignedOperation};
 use quorate_store::tables::{Batch, Table};
-use quorate_types::{Claim, Hash32, Outcome, TransactionId};
+use quorate_types::{Claim, Encode, Hash32, Height, Outcome, TransactionId};
 
 use super::committee::{Committee, Seat, stop_all, until};
 use super::database::{SINGLE, assert_good, changed, checked, directory, only_fault};
-use super::database::{tables_in, verify};
+use super::database::{tables_in, tables_of, verify};
 use super::market::{Market, POINT};
+use super::sync::reach;
 
 const WITHDRAWALS: Table = Table("withdrawals");
+const PLACE: Table = Table("place");
 const DESTINATION: Hash32 = Hash32([0xde; 32]);
 
 fn withdrawal(market: &Market, sequence: u64) -> SignedOperation {
@@ -68,6 +70,7 @@ async fn a_withdrawal_is_proved_after_pruning_and_by_who_joins() {
         seats
     };
     let seats = start().await;
+    reach(&seats, 1).await;
     let (mut ids, mut places) = (Vec::new(), Vec::new());
     for sequence in 0..2 {
         let signed = withdrawal(&market, sequence);
@@ -113,10 +116,30 @@ async fn a_withdrawal_is_proved_after_pruning_and_by_who_joins() {
     let fault = only_fault(verify(committee, &first).unwrap(), Part::Withdrawals);
     assert!(matches!(fault, Fault::Withdrawal { number: 1 }), "{fault}");
 
+    // While nobody gives the first certificate the history is not whole. Withdrawals do not wait for that.
+    let give_from = |lowest| {
+        for index in 0..3 {
+            let tables = tables_of(committee, &committee.data_dir(index), index);
+            let row = Height(lowest).to_bytes();
+            tables
+                .commit(Batch::new().put(PLACE, b"lowest", row))
+                .unwrap();
+        }
+    };
+    give_from(2);
     let mut seats = start().await;
     assert!(seats[1].lowest_receipts().await > height);
     seats.push(committee.join(3).await);
     assert!(seats[3].lowest_receipts().await > height);
+    for id in &ids {
+        let outcome = || async { seats[3].outcome(id.0.to_vec().into()).await.is_ok() };
+        until("the withdrawal is fetched", outcome).await;
+    }
+    assert!(!seats[3].serves(1).await);
+    stop_all(seats).await;
+
+    give_from(1);
+    let seats = committee.start_all().await;
     for seat in [&seats[1], &seats[3]] {
         for id in &ids {
             until("the withdrawal is proved", || proves(&market, seat, *id)).await;

@@ -31,7 +31,8 @@ impl Join<'_> {
     /// The best point, first of all that which an earlier start was at, for a validator whose last block is of the round `own`.
     pub(super) async fn find_point(&self, own: Round, idle: &SortedSet<ValidatorIndex>) -> Found {
         let mut begun = Choice::new(self.faults, self.start);
-        let mut newest = begun.clone();
+        let (mut newest, mut first) = (begun.clone(), begun.clone());
+        let members = &self.peers;
         if self.lost {
             // It is one of the f that may fail, so there is one liar less.
             newest.note_certified(self.me, Height(u64::MAX));
@@ -41,9 +42,10 @@ impl Join<'_> {
             && self.trust.point(&stored).is_ok()
         {
             let height = stored.certificate.header.height;
-            self.offers(Some(height), own, idle, &mut begun).await;
+            self.offers(members, Some(height), own, idle, &mut begun)
+                .await;
         }
-        let too_low = !begun.is_sure() && self.offers(None, own, idle, &mut newest).await;
+        let too_low = !begun.is_sure() && self.offers(members, None, own, idle, &mut newest).await;
         let heights = newest.heights();
         for height in &heights {
             if newest.is_sure() || newest.reached() >= Some(*height) {
@@ -51,8 +53,13 @@ impl Join<'_> {
             }
             self.witnesses(*height, &mut newest).await;
         }
+        let offer = begun.best_or(newest);
+        if offer.is_none() && self.begins.is_some() {
+            self.offers(&self.survivors, Some(self.start), own, idle, &mut first)
+                .await;
+        }
         Found {
-            offer: begun.best_or(newest),
+            offer: offer.or_else(|| first.best()),
             too_low,
             is_offered: !heights.is_empty(),
         }
@@ -79,17 +86,17 @@ impl Join<'_> {
         }
     }
 
-    /// Asks all peers, and waits for them a while after the first good answer. Says whether a point lies too low.
+    /// Asks these peers, and waits for them a while after the first good answer. Says whether a point lies too low.
     async fn offers(
         &self,
+        peers: &[(ValidatorIndex, Client)],
         height: Option<Height>,
         own: Round,
         idle: &SortedSet<ValidatorIndex>,
         choice: &mut Choice,
     ) -> bool {
         let mut asking = JoinSet::new();
-        let peers = self.peers.iter();
-        for (index, client) in peers.filter(|(index, _)| !idle.contains(index)) {
+        for (index, client) in peers.iter().filter(|(index, _)| !idle.contains(index)) {
             let (index, mut client) = (*index, client.clone());
             let request = GetSyncPointRequest {
                 height: height.map(|height| height.0),

@@ -1,0 +1,105 @@
+//! A member of a lost committee that has no seat in the next one. It may be the only one with the state that the term begins with, so it
+//! gives that to the members, and the history below it (SH20).
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use quorate_files::config::Config;
+use quorate_ledger::{Snapshot, StateChunk};
+use quorate_store::tables::Tables;
+use quorate_sync::{Point, Term, Withdrawal};
+use quorate_types::{Certificate, Genesis, Hash32, Height, IdentityKey};
+
+use super::super::archive::stored::stored_certificate;
+use super::super::archive::{Archive, withdrawals};
+use super::super::error::NodeError;
+use super::super::recovery;
+use super::super::store::{self, Owner};
+use super::reach;
+use crate::api::ViewError;
+
+/// A store that stands where a lost shard's term begins.
+pub(super) struct Survivor {
+    certificate: Certificate,
+    state: Snapshot,
+    tables: Arc<Tables>,
+    /// The lowest height from which on all certificates are there.
+    lowest: Height,
+}
+
+impl Survivor {
+    /// None unless the term is a lost shard's, has no seat for this validator, and its store gets to where that begins.
+    #[inline]
+    pub(super) fn open(
+        config: &Config,
+        genesis: &Genesis,
+        identity: &IdentityKey,
+        term: &Term,
+    ) -> Result<Option<Self>, NodeError> {
+        let (data_dir, certificate) = (&config.data_dir, &term.certificate);
+        let is_left_out = term.is_refounded() && term.committee.index_of(identity).is_none();
+        if !is_left_out || store::lacks_log(data_dir)? {
+            return Ok(None);
+        }
+        let (owner, segment_bytes) = (Owner { genesis, identity }, config.pruning.segment_bytes);
+        let opened = store::open(data_dir, None, owner, segment_bytes, &Arc::default())?;
+        let tables = opened.tables;
+        reach(genesis, identity, term, &tables, &opened.wal)?;
+        let restored = Archive::restore(&tables)?;
+        if restored.head.as_ref() != Some(&certificate.header) {
+            return Ok(None);
+        }
+        Ok(Some(Self {
+            certificate: certificate.clone(),
+            state: recovery::ledger(genesis, &restored, &tables)?.snapshot(),
+            tables,
+            lowest: restored.lowest,
+        }))
+    }
+
+    pub(super) const fn height(&self) -> Height {
+        self.certificate.header.height
+    }
+
+    /// The one point that there is, unless another is `wanted`.
+    pub(super) fn point(&self, wanted: Option<Height>) -> Option<Point> {
+        let is_wanted = wanted.is_none_or(|wanted| wanted == self.height());
+        is_wanted.then(|| Point {
+            certificate: self.certificate.clone(),
+            history: self.state.history().clone(),
+        })
+    }
+
+    pub(super) fn chunk(&self, point: Height, start: &Hash32, bytes: usize) -> Option<StateChunk> {
+        (point == self.height()).then(|| self.state.chunk(start, bytes))
+    }
+
+    /// At most `count` consecutive certificates up to that of `to`. Those above the point never happened.
+    pub(super) fn certificates_to(
+        &self,
+        to: Height,
+        count: u32,
+    ) -> Result<Vec<Certificate>, ViewError> {
+        let (lowest, head) = (self.lowest, self.height());
+        if to > head {
+            return Err(ViewError::NotReached { height: to, head });
+        }
+        if to < lowest {
+            return Err(ViewError::Pruned { lowest });
+        }
+        let from = (to.0 + 1).saturating_sub(count.into()).max(lowest.0);
+        let stored = |height| {
+            let stored = stored_certificate(&self.tables, height)?;
+            Ok(stored.ok_or(NodeError::MissingHeight(height))?)
+        };
+        (from..=to.0).map(Height).map(stored).collect()
+    }
+
+    pub(super) fn withdrawals(
+        &self,
+        numbers: &Range<u64>,
+        count: usize,
+    ) -> Result<Vec<Withdrawal>, ViewError> {
+        Ok(withdrawals::some(&self.tables, numbers, count)?)
+    }
+}

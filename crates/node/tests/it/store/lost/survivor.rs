@@ -1,0 +1,91 @@
+//! The committee that goes on has nobody who sat before.
+
+use std::sync::Arc;
+
+use quorate_files::keystore::Passphrase;
+
+use super::*;
+
+impl Loss {
+    /// The configuration of a member of the committee of strangers, who knows only these.
+    fn heir(&self, index: u16) -> Config {
+        Config {
+            genesis: self.shard.config(0).genesis,
+            ..self.fresh.config(index)
+        }
+    }
+}
+
+async fn stand_by(config: Config, secrets: Secrets) -> Result<Seat, NodeError> {
+    let how = StartOptions {
+        stand_by: true,
+        ..StartOptions::default()
+    };
+    let node = Box::pin(Node::start_how(config, secrets, how)).await;
+    node.map(Seat::new)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_has_the_state_and_no_seat_hands_it_over() {
+    let mut loss = Loss::after_a_run().await.paced(Committee::calm);
+    loss.fresh = loss.fresh.calm();
+    let alone = loss.shard.start(0).await;
+    let newest = || async { alone.header(alone.certified().await).await };
+    until("both transfers are certified", || async {
+        newest().await.transactions_total == 2
+    })
+    .await;
+    let last = newest().await;
+    stop_all(vec![alone]).await;
+    assert!(last.height.0 > loss.checkpoint(), "only its log gets there");
+    let (place, word) = (loss.copy(&[0]), loss.word(&last, &loss.fresh));
+    ends_its_term(loss.hearing(word, place.path(), 0).await.0).await;
+
+    let mut survivor = loss.shard.config(0);
+    survivor.data_dir = place.path().join("0");
+    // One member lists it, and the others have it all from that one.
+    let mut configs = [0, 1, 2].map(|index| loss.heir(index));
+    configs[0].peers.push(survivor.peers[0].clone());
+    let going_on = async {
+        let start = |index: u16| {
+            stand_by(
+                configs[usize::from(index)].clone(),
+                loss.fresh.secrets(index),
+            )
+        };
+        let all = async { tokio::try_join!(start(0), start(1), start(2)) };
+        let started = tokio::time::timeout(PATIENCE, all).await;
+        let seats = Vec::from(<[Seat; 3]>::from(started.expect("all start").unwrap()));
+        seats[1].submit(loss.shard.transfer(2)).await.unwrap();
+        until_settled(&seats, 3).await;
+        let first = seats[2].header(last.height.0 + 1).await;
+        assert_eq!((first.epoch, first.previous), (EPOCH, last.hash()));
+        until("the history is there", || seats[2].serves(1)).await;
+        stop_all(seats).await;
+    };
+    tokio::select! {
+        () = Box::pin(going_on) => {}
+        ended = stand_by(survivor, loss.shard.secrets(0)) => panic!("{:?}", ended.err()),
+    }
+}
+
+/// The shard may be lost once more, and this member drawn again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_waits_for_a_state_hears_whom_the_beacon_draws() {
+    let loss = Loss::new(290, RulesNumber::NEWEST);
+    let mut last = quorate_ledger::Ledger::genesis_header(&loss.shard.genesis).unwrap();
+    last.height.0 = 7;
+    let beacon = Beacon::saying(loss.word(&last, &loss.shard));
+    let config = beacon.known_to(loss.shard.config(0));
+    std::fs::create_dir_all(&config.data_dir).unwrap();
+    std::fs::write(config.data_dir.join("term"), loss.term(last).to_bytes()).unwrap();
+    let secrets = Secrets {
+        share: loss.fresh.secrets(0).share,
+        passphrase: Some(Arc::new(Passphrase::new("correct horse"))),
+        ..loss.shard.secrets(0)
+    };
+    tokio::select! {
+        () = beacon.until_asked_for_seats() => {}
+        started = Box::pin(Node::start(config, secrets)) => panic!("{:?}", started.err()),
+    }
+}
