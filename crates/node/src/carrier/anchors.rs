@@ -76,6 +76,10 @@ impl<H: Home> Anchors<H> {
     async fn anchor(&mut self, endpoint: usize) -> Result<Option<Carried>, Trouble> {
         let beacon = self.remotes[endpoint].clone();
         let answer = beacon.beacon().await?;
+        if self.give_way(&beacon, &answer).await? {
+            // Its certificate would have the beacon name yet another committee.
+            return Ok(None);
+        }
         self.teach(&beacon, &answer).await?;
         self.tell_of_stops(&beacon, &answer).await?;
         let known = known(&beacon, &answer, self.shard)?;
@@ -100,24 +104,26 @@ impl<H: Home> Anchors<H> {
         }))
     }
 
+    /// Whether the shard's term ends here, because the beacon's newest record names a committee in its place.
+    async fn give_way(
+        &mut self,
+        beacon: &Remote,
+        answer: &GetBeaconResponse,
+    ) -> Result<bool, Trouble> {
+        let proof = word_for(beacon, answer, self.shard)?;
+        if !self.home.is_replaced(&proof) {
+            return Ok(false);
+        }
+        match founded(beacon, self.shard).await? {
+            Some(committee) => self.home.give_way(&proof, committee),
+            None => Ok(false),
+        }
+    }
+
     /// Brings the shard the beacon's newest record, if it has none as new, and the others' keys in it.
     async fn teach(&mut self, beacon: &Remote, answer: &GetBeaconResponse) -> Result<(), Trouble> {
-        let record = EpochRecord::from_bytes(&answer.record);
-        let record = record.map_err(|error| beacon.lies(error))?;
-        let certificate = answer.certificate.as_ref();
-        let certificate = certificate.ok_or_else(|| beacon.lies("there is no certificate"))?;
-        let certificate = Certificate::try_from(certificate).map_err(|it| beacon.lies(it))?;
-        let proof = EpochProof::new(&record, &certificate, self.shard);
-        let proof = proof.ok_or_else(|| beacon.lies("the shard is missing"))?;
-        if self.home.is_replaced(&proof)
-            && let Some(committee) = beacon.piece(self.shard, piece::SUCCESSOR).await?
-        {
-            let committee = Committee::from_bytes(&committee);
-            let committee = committee.map_err(|error| beacon.lies(error))?;
-            if self.home.give_way(&proof, committee)? {
-                return Ok(());
-            }
-        }
+        let (record, certificate) = record_in(beacon, answer)?;
+        let proof = word_for(beacon, answer, self.shard)?;
         let learnt = self.home.learn(proof).await;
         handed_in(beacon, learnt)?;
         // Other shards tell of their keys themselves. But the one before must not count for as long as nobody reaches them (SH8).
@@ -168,6 +174,37 @@ impl<H: Home> Anchors<H> {
         }
         Ok(())
     }
+}
+
+/// The newest record that a validator of the beacon tells of, and the certificate that names it. Neither is verified.
+fn record_in(
+    beacon: &Remote,
+    answer: &GetBeaconResponse,
+) -> Result<(EpochRecord, Certificate), Trouble> {
+    let record = EpochRecord::from_bytes(&answer.record);
+    let record = record.map_err(|error| beacon.lies(error))?;
+    let certificate = answer.certificate.as_ref();
+    let certificate = certificate.ok_or_else(|| beacon.lies("there is no certificate"))?;
+    let certificate = Certificate::try_from(certificate).map_err(|it| beacon.lies(it))?;
+    Ok((record, certificate))
+}
+
+/// What that record says of one shard.
+pub(crate) fn word_for(
+    beacon: &Remote,
+    answer: &GetBeaconResponse,
+    shard: ShardId,
+) -> Result<EpochProof, Trouble> {
+    let (record, certificate) = record_in(beacon, answer)?;
+    let proof = EpochProof::new(&record, &certificate, shard);
+    proof.ok_or_else(|| beacon.lies("the shard is missing"))
+}
+
+/// The committee whose key was last made on the beacon's log for a lost shard, by a validator's word.
+pub(crate) async fn founded(beacon: &Remote, shard: ShardId) -> Result<Option<Committee>, Trouble> {
+    let piece = beacon.piece(shard, piece::SUCCESSOR).await?;
+    let committee = piece.map(|bytes| Committee::from_bytes(&bytes));
+    committee.transpose().map_err(|error| beacon.lies(error))
 }
 
 /// What a validator says of the shards that there are, once of each: its list is its word alone.

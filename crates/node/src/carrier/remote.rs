@@ -100,7 +100,7 @@ impl Remote {
     }
 
     /// What a validator of the beacon says of shards and validators.
-    pub(super) async fn beacon(&self) -> Result<GetBeaconResponse, Trouble> {
+    pub(crate) async fn beacon(&self) -> Result<GetBeaconResponse, Trouble> {
         let mut client = BeaconServiceClient::new(self.channel.clone());
         self.ask(client.get_beacon(within(GetBeaconRequest {})))
             .await

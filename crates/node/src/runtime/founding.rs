@@ -16,8 +16,8 @@ use quorate_ledger::duties::epochs::vouched;
 use quorate_ledger::duties::record::{Ceremony, Enrolments, Made, piece};
 use quorate_sync::{Root, Term};
 use quorate_types::{
-    ChainId, Committee, Decode, Duty, Encode, Enrol, Epoch, EpochProof, Genesis, Height, Ready,
-    RulesNumber, ShardId, StateKey, TermStart, ValidatorIndex,
+    Certificate, ChainId, Committee, Decode, Duty, Encode, Enrol, Epoch, EpochProof, Genesis,
+    Height, Ready, RulesNumber, ShardId, StateKey, TermStart, ValidatorIndex,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -27,7 +27,7 @@ use super::error::NodeError;
 use super::seats::{Applicant, kept};
 use super::shared::Shared;
 use super::term;
-use crate::carrier::{Draws, Remote};
+use crate::carrier::{Draws, Remote, founded, word_for};
 use crate::kept::Kept;
 use crate::random::generator;
 
@@ -280,19 +280,10 @@ impl Shared {
         let Some(certificate) = self.archive.certificate(last)? else {
             return Ok(false);
         };
-        let committee = committee.starting(TermStart {
-            height: last,
-            round: certificate.header.leader_round,
-        });
-        let term = Term {
-            committee,
-            vouched_before: self.vouched(certificate.header.epoch),
-            vouched: Some(record.clone()),
-            certificate,
-        };
-        if !term.is_refounded() || term.verify(&Root::of(&self.genesis)).is_err() {
+        let before = self.vouched(certificate.header.epoch);
+        let Some(term) = refounded(&self.genesis, record, committee, certificate, before) else {
             return Ok(false);
-        }
+        };
         let (epoch, certified) = (term.committee.epoch(), self.archive.certified());
         tracing::warn!(
             %epoch,
@@ -308,6 +299,56 @@ impl Shared {
         self.fail(NodeError::TermOver { epoch });
         Ok(true)
     }
+}
+
+/// The term that a committee begins after a lost shard's certificate, if a record of the beacon's says so.
+fn refounded(
+    genesis: &Genesis,
+    record: &EpochProof,
+    committee: Committee,
+    certificate: Certificate,
+    vouched_before: Option<EpochProof>,
+) -> Option<Term> {
+    let committee = committee.starting(TermStart {
+        height: certificate.header.height,
+        round: certificate.header.leader_round,
+    });
+    let term = Term {
+        committee,
+        vouched_before,
+        vouched: Some(record.clone()),
+        certificate,
+    };
+    (term.is_refounded() && term.verify(&Root::of(genesis)).is_ok()).then_some(term)
+}
+
+/// Waits until the beacon names another committee in the place of one that never began, and writes that down. Gives why the validator
+/// must start again.
+pub(super) async fn until_replaced(config: &Config, genesis: &Genesis, term: &Term) -> NodeError {
+    let named = async |beacon: &Remote| {
+        let record = word_for(beacon, &beacon.beacon().await.ok()?, genesis.shard).ok()?;
+        let key = record.key.key;
+        if key.epoch <= term.committee.epoch() || key.first != term.committee.start().height.next()
+        {
+            return None;
+        }
+        let committee = founded(beacon, genesis.shard).await.ok()??;
+        let (certificate, before) = (term.certificate.clone(), term.vouched_before.clone());
+        refounded(genesis, &record, committee, certificate, before)
+    };
+    let remotes = match beacon(config) {
+        Ok(remotes) => remotes,
+        Err(error) => return error,
+    };
+    for remote in remotes.iter().cycle() {
+        if let Some(next) = named(remote).await {
+            let epoch = next.committee.epoch();
+            let written = term::write(&config.data_dir, genesis, &next);
+            return written.err().unwrap_or(NodeError::TermOver { epoch });
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+    std::future::pending().await
 }
 
 /// Looks at the beacon now and then, while a validator waits for a seat or for a state. `tell` hears how it stands with a lost shard.

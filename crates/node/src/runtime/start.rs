@@ -140,7 +140,8 @@ impl Node {
         let genesis = quorate_files::genesis_file::read(&config.genesis)
             .map_err(|error| NodeError::GenesisFile(Box::new(error)))?;
         let (mut config, mut secrets) = (config, secrets);
-        let seat = Seat::take(&mut config, &genesis, &mut secrets, how, &mut ports).await?;
+        let seat = Seat::take(&mut config, &genesis, &mut secrets, how, &mut ports);
+        let seat = Box::pin(seat).await?;
         let (committee, me) = (seat.committee.clone(), seat.me);
         let secrets = secrets.for_member(&committee.members()[me.position()], &mut config);
         let past = Past::read(&config, &seat, how)?;

@@ -1,5 +1,6 @@
 //! Filling in certificates below the point that this node joined at, so that it can serve them.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +22,8 @@ pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_secs(2);
 /// The pause in a row before which the operator is told.
 const PAUSES_TOLD: u64 = 30;
+/// For how many answers of others a peer that gave none is left out at most: each question to a dead one takes a whole timeout.
+const SILENT_FOR: u64 = 64;
 
 /// Whom to ask.
 pub(crate) struct Backfill {
@@ -75,8 +78,10 @@ impl Backfill {
             .header(lowest)?
             .ok_or(NodeError::MissingHeight(lowest))?;
         let mut history = History::below(&header);
-        let mut able: Vec<bool> = vec![true; self.peers.len()];
-        let (mut turn, mut silent, mut pauses, mut count) = (0, 0, 0_u64, 0);
+        // Who is asked next comes first. Who has lied is in neither.
+        let mut turns: VecDeque<usize> = (0..self.peers.len()).collect();
+        let mut silent = VecDeque::new();
+        let (mut answers, mut pauses, mut count) = (0_u64, 0_u64, 0);
         while let Some(wanted) = history.wanted() {
             if *archive.has_new_gap() {
                 // The node is about to start again, and goes on from there.
@@ -85,34 +90,34 @@ impl Backfill {
             if self.skip_stored(wanted, &mut history).await? {
                 continue;
             }
-            let peer = turn % self.peers.len().max(1);
-            turn += 1;
-            if !able.iter().any(|able| *able) {
-                tracing::error!(
-                    "no peer has certificates that verify: the history stays incomplete"
-                );
-                return Ok(count);
-            }
-            if !able[peer] {
-                continue;
-            }
-            match self.ask(peer, wanted, &mut history).await? {
-                Ok(fetched) => {
-                    (silent, pauses, count) = (0, 0, count + fetched);
+            let Some(peer) = turns.pop_front() else {
+                if silent.is_empty() {
+                    tracing::error!(
+                        "no peer has certificates that verify: the history stays incomplete"
+                    );
+                    return Ok(count);
                 }
-                Err(Refusal::Silent) => silent += 1,
-                Err(refusal) => {
-                    tracing::warn!(peer = %self.peers[peer].0, %refusal, "a peer's history is refused");
-                    able[peer] = false;
-                }
-            }
-            if silent >= self.peers.len() {
-                (silent, pauses) = (0, pauses + 1);
                 is_stuck.notify_one();
+                pauses += 1;
                 if pauses == PAUSES_TOLD {
                     tracing::warn!(height = %wanted, "no peer gives the certificates up to this height");
                 }
                 tokio::time::sleep(PAUSE).await;
+                turns.append(&mut silent);
+                continue;
+            };
+            match self.ask(peer, wanted, &mut history).await? {
+                Ok(fetched) => {
+                    (answers, pauses, count) = (answers + 1, 0, count + fetched);
+                    turns.push_back(peer);
+                    if answers.is_multiple_of(SILENT_FOR) {
+                        turns.append(&mut silent);
+                    }
+                }
+                Err(Refusal::Silent) => silent.push_back(peer),
+                Err(refusal) => {
+                    tracing::warn!(peer = %self.peers[peer].0, %refusal, "a peer's history is refused");
+                }
             }
         }
         Ok(count)

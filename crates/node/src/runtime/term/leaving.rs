@@ -107,6 +107,7 @@ pub(crate) async fn stand_by(
     };
     let found = tokio::select! {
         found = waiting => found,
+        ended = word.outdated(config, genesis) => Err(ended),
         () = shown.stop_requested() => Err(NodeError::StopRequested),
         never = look_now_and_then(founder, |story| shown.tell_of_lost_shard(story)) => match never {},
     };
@@ -152,18 +153,24 @@ pub(crate) async fn see_off(
         "the committee goes on without this validator, which stays until {enough} of its members have shown that they know"
     );
     let mut knowing = SortedSet::new();
-    while knowing.len() < usize::from(enough) {
-        for (identity, peer) in &mut peers {
-            if let Ok(Some(theirs)) = ask(peer, genesis, Some(term)).await
-                && theirs.committee.epoch() >= epoch
-            {
-                knowing.insert(*identity);
+    let told = async {
+        while knowing.len() < usize::from(enough) {
+            for (identity, peer) in &mut peers {
+                if let Ok(Some(theirs)) = ask(peer, genesis, Some(term)).await
+                    && theirs.committee.epoch() >= epoch
+                {
+                    knowing.insert(*identity);
+                }
             }
+            tokio::time::sleep(PAUSE).await;
         }
-        tokio::time::sleep(PAUSE).await;
-    }
+    };
+    let told = tokio::select! {
+        () = told => Ok(()),
+        ended = word.outdated(config, genesis) => Err(ended),
+    };
     word.end().await;
-    Ok(())
+    told
 }
 
 /// A peer has not proved the term that it tells of. The log says why.

@@ -8,7 +8,7 @@ use quorate_files::config::Config;
 use quorate_ledger::{Snapshot, StateChunk};
 use quorate_store::tables::Tables;
 use quorate_sync::{Point, Term, Withdrawal};
-use quorate_types::{Certificate, Genesis, Hash32, Height, IdentityKey};
+use quorate_types::{Certificate, Genesis, Hash32, Header, Height, IdentityKey};
 
 use super::super::archive::stored::stored_certificate;
 use super::super::archive::{Archive, withdrawals};
@@ -44,7 +44,11 @@ impl Survivor {
         let (owner, segment_bytes) = (Owner { genesis, identity }, config.pruning.segment_bytes);
         let opened = store::open(data_dir, None, owner, segment_bytes, &Arc::default())?;
         let tables = opened.tables;
-        reach(genesis, identity, term, &tables, &opened.wal)?;
+        // No log leads back from a checkpoint.
+        let is_below = |head: Header| head.height <= certificate.header.height;
+        if Archive::restore(&tables)?.head.is_none_or(is_below) {
+            reach(genesis, identity, term, &tables, &opened.wal)?;
+        }
         let restored = Archive::restore(&tables)?;
         if restored.head.as_ref() != Some(&certificate.header) {
             return Ok(None);

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
 use super::super::error::NodeError;
+use super::super::founding::until_replaced;
 use super::super::lanes::{Lane, Lanes};
 use super::survivor::Survivor;
 use crate::api::{Drain, SyncApi, SyncSource, ViewError};
@@ -25,6 +26,8 @@ pub(super) struct Word {
     stop: CancellationToken,
     server: Option<JoinHandle<()>>,
     survivor: Shared,
+    /// The term that a survivor's state is for.
+    handed_to: Option<Term>,
 }
 
 /// Taken out at the end: no call that is still under way keeps the store from being opened again.
@@ -42,6 +45,7 @@ impl Word {
             stop: CancellationToken::new(),
             server: None,
             survivor: Shared::default(),
+            handed_to: None,
         };
         let Some(term) = term else {
             return Ok(word);
@@ -62,14 +66,21 @@ impl Word {
             address: address.into(),
             error,
         })?;
-        if let Some(survivor) = Survivor::open(config, genesis, &own, term)? {
-            tracing::warn!(
-                identity = %own,
-                height = %survivor.height(),
-                "this validator has the state that the lost shard goes on with, and no seat: members that list it under `peers` fetch \
-                 it here"
-            );
-            word.survivor = Arc::new(RwLock::new(Some(survivor)));
+        match Survivor::open(config, genesis, &own, term) {
+            Ok(None) => {}
+            Ok(Some(survivor)) => {
+                tracing::warn!(
+                    identity = %own,
+                    height = %survivor.height(),
+                    "this validator has the state that the lost shard goes on with, and no seat: members that list it under `peers` \
+                     fetch it here"
+                );
+                word.survivor = Arc::new(RwLock::new(Some(survivor)));
+                word.handed_to = Some(term.clone());
+            }
+            Err(error) if error.passes() => return Err(error),
+            // It may still be the only one that can tell them that they sit.
+            Err(error) => tracing::error!(%error, "the lost shard's state cannot be read here"),
         }
         let told = Told {
             term: term.clone(),
@@ -86,6 +97,14 @@ impl Word {
             }
         }));
         Ok(word)
+    }
+
+    /// Resolves if a survivor's state is for another committee by now, with why the validator must start again.
+    pub(super) async fn outdated(&self, config: &Config, genesis: &Genesis) -> NodeError {
+        match &self.handed_to {
+            Some(term) => until_replaced(config, genesis, term).await,
+            None => std::future::pending().await,
+        }
     }
 
     pub(super) const fn listens(&self) -> bool {

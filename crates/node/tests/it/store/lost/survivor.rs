@@ -41,8 +41,19 @@ async fn who_has_the_state_and_no_seat_hands_it_over() {
     let (place, word) = (loss.copy(&[0]), loss.word(&last, &loss.fresh));
     ends_its_term(loss.hearing(word, place.path(), 0).await.0).await;
 
-    let mut survivor = loss.shard.config(0);
+    // That committee never begins, and the beacon names another.
+    let epoch = Epoch(EPOCH.0 + 1);
+    let beacon = Beacon::saying(loss.word_for(epoch, &last, &loss.fresh));
+    let mut survivor = beacon.known_to(loss.shard.config(0));
     survivor.data_dir = place.path().join("0");
+    let ended = stand_by(survivor.clone(), loss.shard.secrets(0));
+    let ended = tokio::time::timeout(PATIENCE, ended).await;
+    let ended = ended.expect("it hears of them").err();
+    assert!(
+        matches!(ended, Some(NodeError::TermOver { .. })),
+        "{ended:?}"
+    );
+
     // One member lists it, and the others have it all from that one.
     let mut configs = [0, 1, 2].map(|index| loss.heir(index));
     configs[0].peers.push(survivor.peers[0].clone());
@@ -59,7 +70,7 @@ async fn who_has_the_state_and_no_seat_hands_it_over() {
         seats[1].submit(loss.shard.transfer(2)).await.unwrap();
         until_settled(&seats, 3).await;
         let first = seats[2].header(last.height.0 + 1).await;
-        assert_eq!((first.epoch, first.previous), (EPOCH, last.hash()));
+        assert_eq!((first.epoch, first.previous), (epoch, last.hash()));
         until("the history is there", || seats[2].serves(1)).await;
         stop_all(seats).await;
     };
