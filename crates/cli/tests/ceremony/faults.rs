@@ -59,6 +59,12 @@ fn three_finish_without_the_fourth_and_it_comes_later() {
         desk.done(member);
     }
     require_one_key(&desk);
+    // A further run ends in the very moment in which the member is complete.
+    for _ in 0..12 {
+        let again = desk.run_cheaply(&["ceremony", "run", "--json", "--dir", "m0/key"]);
+        let ended = again.out.lines().last().unwrap();
+        assert!(ended.contains(r#""complete":true"#), "{ended}");
+    }
 }
 
 #[test]

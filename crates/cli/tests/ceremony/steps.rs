@@ -34,15 +34,6 @@ fn four_processes_make_one_key_and_a_genesis() {
     for member in ALL {
         desk.stop(member);
     }
-    // Such a run ends in the very moment in which the member is complete.
-    for _ in 0..8 {
-        let again = [
-            "ceremony", "run", "--json", "--dir", "m0/key", "--until", "done",
-        ];
-        let again = desk.run_cheaply(&again);
-        let ended: Value = serde_json::from_str(again.out.lines().last().unwrap()).unwrap();
-        assert_eq!(ended["complete"], true, "{ended}");
-    }
     for member in ALL {
         let transcript = format!("m{member}/key/transcript.bin");
         let verify = ["ceremony", "transcript", "verify", "--json", &transcript];

@@ -149,7 +149,7 @@ impl Founder {
             beacon.submit(held.to_bytes()).await?;
         }
         Ok(Some(
-            "this shard is lost; this validator has its share, and waits for the beacon's record",
+            "this shard is lost; this validator has its share, and waits for the beacon's record and for a peer with the shard's state",
         ))
     }
 

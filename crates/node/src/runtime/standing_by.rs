@@ -22,6 +22,8 @@ struct Stories {
     seat: String,
     /// Goes first: while a shard is lost nobody there answers.
     lost_shard: Option<&'static str>,
+    /// Goes before that: such a validator must not be stopped.
+    survivor: Option<&'static str>,
 }
 
 /// The listeners of a validator that stands by, and what they say.
@@ -67,7 +69,7 @@ impl StandingBy {
             identity,
             stories: Mutex::new(Stories {
                 seat,
-                lost_shard: None,
+                ..Stories::default()
             }),
             shown,
             seat_empty,
@@ -98,10 +100,18 @@ impl StandingBy {
         self.change(|stories| stories.lost_shard = story);
     }
 
+    /// What this validator has of a shard that was lost, if anything.
+    pub(crate) fn tell_of_survivor(&self, story: Option<&'static str>) {
+        self.change(|stories| stories.survivor = story);
+    }
+
     fn change(&self, change: impl FnOnce(&mut Stories)) {
         let mut stories = self.stories.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut stories);
-        let story = stories.lost_shard.unwrap_or(&stories.seat);
+        let story = stories
+            .survivor
+            .or(stories.lost_shard)
+            .unwrap_or(&stories.seat);
         self.shown.send_replace(story.to_owned());
     }
 

@@ -57,7 +57,8 @@ impl StoppedShard {
         }
         let (shown, used) = (self.shown_height, self.used_height);
         let Some(shown) = shown else {
-            return "start a validator that still has its state; nobody has shown where it goes on"
+            return "start a validator that still has its state; nobody has shown where it goes on. If one says that it has the state and \
+                    no seat, list it under `peers` of one new member"
                 .into();
         };
         if let Some(used) = used.filter(|used| *used > shown) {

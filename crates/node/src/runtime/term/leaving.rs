@@ -55,6 +55,7 @@ pub(crate) async fn stand_by(
     let mut newcomer = Newcomer::new(config, genesis, term, secrets, how.lost_disk)?;
     let own = secrets.identity.public();
     let shown = StandingBy::begin(config, genesis.chain_id(), own).await;
+    shown.tell_of_survivor(word.story());
     warn_of_taken(&config.listen, word.listens());
     shown.note_seat(committee.index_of(&own).is_some());
     let newest = AtomicU64::new(committee.epoch().0);

@@ -21,6 +21,10 @@ use crate::api::{Drain, SyncApi, SyncSource, ViewError};
 use crate::net::{PeerTls, serve_members};
 use crate::tasks;
 
+/// What the operator of a [`Survivor`] is told.
+const SURVIVOR: &str = "this validator has the state that the lost shard goes on with, and no seat: members that list it under `peers` \
+                        fetch it here. Let it run until they have it";
+
 /// Listens until it is ended or dropped.
 pub(super) struct Word {
     stop: CancellationToken,
@@ -69,12 +73,7 @@ impl Word {
         match Survivor::open(config, genesis, &own, term) {
             Ok(None) => {}
             Ok(Some(survivor)) => {
-                tracing::warn!(
-                    identity = %own,
-                    height = %survivor.height(),
-                    "this validator has the state that the lost shard goes on with, and no seat: members that list it under `peers` \
-                     fetch it here"
-                );
+                tracing::warn!(identity = %own, height = %survivor.height(), "{SURVIVOR}");
                 word.survivor = Arc::new(RwLock::new(Some(survivor)));
                 word.handed_to = Some(term.clone());
             }
@@ -105,6 +104,11 @@ impl Word {
             Some(term) => until_replaced(config, genesis, term).await,
             None => std::future::pending().await,
         }
+    }
+
+    /// What there is to tell the operator.
+    pub(super) fn story(&self) -> Option<&'static str> {
+        self.handed_to.as_ref().map(|_| SURVIVOR)
     }
 
     pub(super) const fn listens(&self) -> bool {
