@@ -82,7 +82,7 @@ Exit codes:
   8  a validator ended by itself
   9  the validator could not start
  10  the transaction was rejected
- 11  not complete yet: run the command again later, and it goes on
+ 11  not complete yet: run the command again later, and it goes on; a payment only with its --sequence
  12  ceremony: a member does not prove its share
  13  sim: a validator panicked
  14  sim: a committee did not go on after everything healed

@@ -439,7 +439,7 @@ async fn outcome(
         }
         let judged = judge(&mut shown, &outcome, &signed.id, trust);
         if let Some(code) = judged.map_err(|failure| handed.in_doubt(failure))? {
-            return Err(handed.rejected(outcome.height, code));
+            return Err(handed.rejected(shown.height.unwrap_or_default(), code));
         }
     }
     Ok(shown)
@@ -459,7 +459,7 @@ async fn show(
         Some(outcome) => {
             if let Some(code) = judge(&mut shown, &outcome, id, &trust)? {
                 let facts = json!({ "transaction": id.to_hex(), "rejected": code.name() });
-                return Err(rejected(id, outcome.height, code).with_facts(facts));
+                return Err(rejected(id, shown.height.unwrap_or_default(), code).with_facts(facts));
             }
         }
         None => shown.status = "pending",
@@ -494,6 +494,7 @@ fn judge(
                 .ok_or_else(|| incomplete("proof"))?;
             let header = trust.verify(Some(certificate))?;
             let verified = header.verify_receipt(&receipt.canonical, &proof.canonical);
+            shown.height = Some(header.header().height.0);
             shown.status = "certified";
             shown.verified = true;
             verified.map_err(|error| unverified("receipt", error))?
@@ -561,3 +562,6 @@ pub(crate) fn text(shown: &Shown) -> String {
     }
     text
 }
+
+#[cfg(test)]
+mod tests;

@@ -85,6 +85,14 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let shown = finished(&[&show[..], &[&endpoint, "--genesis", &genesis]].concat());
     let shown: Value = serde_json::from_slice(&shown.stdout).unwrap();
     assert_eq!(shown["free"][0]["atoms"], "7");
+    // Who repeats it with its number is not told to pay in another way. Who pays anew is.
+    let number = paid["sequence"].to_string();
+    let repeated = ["--sequence", &number, "--max-fee", "999"];
+    for (more, is_advised) in [(&repeated[..], false), (&[], true)] {
+        let (code, told) = tx(&[&pay[..], more].concat(), &payer);
+        assert_eq!(code, Some(10), "{told}");
+        assert_eq!(told.contains("pay to it with --to"), is_advised, "{told}");
+    }
     let mixed_up = finished(&["account", "show", owner, "--endpoint", &endpoint]);
     let told = String::from_utf8_lossy(&mixed_up.stderr);
     assert!(

@@ -54,12 +54,15 @@ pub(super) async fn explain(
     }
     let Some(to) = to else { return failure };
     match (body, absent(&to).await) {
-        (Body::OpenAccount { .. }, false) => {
+        // With another code it may be this very transaction that has opened it.
+        (Body::OpenAccount { .. }, false)
+            if is_rejected_with(&failure, RejectCode::AccountExists) =>
+        {
             return failure.context(format!(
                 "the account {to} is open already: pay to it with --to {to}"
             ));
         }
-        (Body::OpenAccount { .. }, true) | (_, false) => return failure,
+        (Body::OpenAccount { .. }, _) | (_, false) => return failure,
         (_, true) => {}
     }
     let owned = account::meant_by_key(to);
