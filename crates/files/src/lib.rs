@@ -13,4 +13,6 @@ mod plain;
 pub mod seat;
 pub mod secrets;
 
-pub use plain::{Audience, Existing, WriteError, read_text, text, write_file, write_file_with};
+pub use plain::{
+    Audience, Existing, WriteError, is_unfinished, read_text, text, write_file, write_file_with,
+};

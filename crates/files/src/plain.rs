@@ -5,6 +5,10 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+/// How the name of a file begins while it is written, and how many random characters follow.
+const UNFINISHED: &str = ".tmp";
+const UNFINISHED_RANDOM: usize = 6;
+
 /// Who may read a new file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
@@ -150,7 +154,9 @@ fn write_whole<T, E: From<WriteError>>(
         _ => Path::new("."),
     };
     // The temporary file is made with mode 0600, so that a secret is never readable by others, not even briefly.
-    let mut file = tempfile::NamedTempFile::new_in(directory).map_err(failed)?;
+    let mut builder = tempfile::Builder::new();
+    let builder = builder.prefix(UNFINISHED).rand_bytes(UNFINISHED_RANDOM);
+    let mut file = builder.tempfile_in(directory).map_err(failed)?;
     let written = write(&mut file)?;
     if audience == Audience::Everybody {
         let mode = std::fs::Permissions::from_mode(0o644);
@@ -174,6 +180,13 @@ fn write_whole<T, E: From<WriteError>>(
         .and_then(|directory| directory.sync_all())
         .map_err(failed)?;
     Ok(written)
+}
+
+/// Whether this is the name that a file keeps if [`write_file`] is killed.
+#[must_use]
+pub fn is_unfinished(name: &std::ffi::OsStr) -> bool {
+    let rest = name.to_str().and_then(|it| it.strip_prefix(UNFINISHED));
+    rest.is_some_and(|rest| rest.len() == UNFINISHED_RANDOM)
 }
 
 #[cfg(test)]

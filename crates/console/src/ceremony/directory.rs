@@ -8,7 +8,7 @@ use anyhow::{Context, anyhow, ensure};
 use quorate_ceremony::{SHARE_FILE, TRANSCRIPT_FILE};
 use quorate_dkg::{Ceremony, Enrolment};
 use quorate_files::ceremony_file;
-use quorate_files::{Audience, Existing, read_text, write_file};
+use quorate_files::{Audience, Existing, is_unfinished, read_text, write_file};
 use serde::{Deserialize, Serialize};
 
 use super::fingerprint::fingerprint;
@@ -172,11 +172,6 @@ fn require_same(path: &Path, ceremony: &Ceremony) -> anyhow::Result<()> {
         );
     }
     Ok(())
-}
-
-/// Whether it is the name of a file whose writing was cut.
-fn is_unfinished(name: &OsStr) -> bool {
-    name.len() == ".tmpXXXXXX".len() && name.as_encoded_bytes().starts_with(b".tmp")
 }
 
 fn absolute(path: &Path) -> anyhow::Result<PathBuf> {
