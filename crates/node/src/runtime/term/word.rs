@@ -29,13 +29,13 @@ const SURVIVOR: &str = "this validator has the state that the lost shard goes on
 pub(super) struct Word {
     stop: CancellationToken,
     server: Option<JoinHandle<()>>,
-    survivor: Shared,
+    survivor: Lent,
     /// The term that a survivor's state is for.
     handed_to: Option<Term>,
 }
 
 /// Taken out at the end: no call that is still under way keeps the store from being opened again.
-type Shared = Arc<RwLock<Option<Survivor>>>;
+type Lent = Arc<RwLock<Option<Survivor>>>;
 
 impl Word {
     /// Listens, if there is anything to tell.
@@ -48,7 +48,7 @@ impl Word {
         let mut word = Self {
             stop: CancellationToken::new(),
             server: None,
-            survivor: Shared::default(),
+            survivor: Lent::default(),
             handed_to: None,
         };
         let Some(term) = term else {
@@ -135,7 +135,7 @@ impl Drop for Word {
 /// What is told.
 struct Told {
     term: Term,
-    survivor: Shared,
+    survivor: Lent,
     lanes: Lanes,
 }
 
