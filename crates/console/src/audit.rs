@@ -44,85 +44,126 @@ struct AuditedAsset {
     supply: String,
 }
 
-/// Asks each shard for its line, again where one is behind what others have received of it, and adds up.
-pub async fn gather(
-    shards: &Shards,
-    endpoints: &BTreeMap<ShardId, Vec<String>>,
-) -> Result<(Audited, Vec<SupplyLine>), Failure> {
-    let mut lines = BTreeMap::new();
-    for (shard, endpoints) in endpoints {
-        lines.insert(*shard, ask(shards, *shard, endpoints, 0).await?);
+/// Asks shards for their lines.
+pub struct Auditor<'a> {
+    shards: &'a Shards,
+    endpoints: &'a BTreeMap<ShardId, Vec<String>>,
+    /// The last certified line of each shard, whether it adds up or not.
+    lines: BTreeMap<ShardId, SupplyLine>,
+}
+
+impl<'a> Auditor<'a> {
+    /// One that has asked nobody yet.
+    pub const fn new(shards: &'a Shards, endpoints: &'a BTreeMap<ShardId, Vec<String>>) -> Self {
+        let lines = BTreeMap::new();
+        Self {
+            shards,
+            endpoints,
+            lines,
+        }
     }
-    for _ in 0..NEWER_MAX {
-        let supplies: Vec<Supply> = lines.values().map(|(_, supply)| supply.clone()).collect();
-        let Err(cut @ AuditError::Cut { from, .. }) = audit(&supplies) else {
-            let audited = judge(shards, &supplies)?;
-            return Ok((audited, lines.into_values().map(|(line, _)| line).collect()));
-        };
-        let (Some(endpoints), Some(known)) = (endpoints.get(&from), lines.get_mut(&from)) else {
+
+    /// The lines on which the verdict rests.
+    pub fn lines(&self) -> impl Iterator<Item = &SupplyLine> {
+        self.lines.values()
+    }
+
+    /// Asks each shard for its line, again where one is behind what others have received of it, and adds up.
+    pub async fn audit(&mut self) -> Result<Audited, Failure> {
+        let mut supplies = Vec::new();
+        for shard in self.endpoints.keys() {
+            supplies.push(self.ask(*shard, 0).await?);
+        }
+        for _ in 0..NEWER_MAX {
+            // No sender is too late for having sent nothing.
+            let Err(
+                cut @ AuditError::Cut {
+                    from,
+                    received: 1..,
+                    ..
+                },
+            ) = audit(&supplies)
+            else {
+                return judge(self.shards, &supplies);
+            };
+            let known = supplies.iter_mut().find(|supply| supply.shard == from);
+            let known = known.expect("a cut is between two of the lines");
+            *known = self.covering(known, cut).await?;
+        }
+        let error = anyhow!("money moves faster than the shards' lines are fetched: try again");
+        Err(Failure::new(Kind::Incomplete, error))
+    }
+
+    /// A newer line of a sender, which covers what another shard has received of it. Its endpoints take turns: one may be behind.
+    async fn covering(&mut self, old: &Supply, cut: AuditError) -> Result<Supply, Failure> {
+        let (sender, mut went_on) = (old.shard, false);
+        for turn in 0..NEWER_MAX {
+            // At once at first: on a busy network each pause leaves the other lines behind.
+            let supply = self.ask(sender, turn).await?;
+            if supply.height > old.height {
+                if matches!(cut, AuditError::Cut { to, asset, received, .. } if supply.covers(to, asset, received))
+                {
+                    return Ok(supply);
+                }
+                went_on = true;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+        if went_on {
             return Err(Failure::new(Kind::Unbalanced, anyhow!(cut)));
-        };
-        *known = covering(shards, endpoints, &known.1, cut).await?;
+        }
+        let error = anyhow!(
+            "{cut}. Either money was made, or the validators given for shard {sender} are behind: ask others, or again"
+        );
+        Err(Failure::new(Kind::Incomplete, error))
     }
-    let error = anyhow!("money moves faster than the shards' lines are fetched: try again");
-    Err(Failure::new(Kind::Incomplete, error))
+
+    /// The line of the first endpoint that has a certified one, going round from the one numbered `turn`.
+    async fn ask(&mut self, shard: ShardId, turn: usize) -> Result<Supply, Failure> {
+        let endpoints = &self.endpoints[&shard];
+        let mut failed = None;
+        let (before, from) = endpoints.split_at(turn % endpoints.len().max(1));
+        for endpoint in from.iter().chain(before) {
+            let asked = async {
+                let line = SupplyLine::fetch(&connect(endpoint).await?, shard).await?;
+                let supply = line.verify(self.shards);
+                if is_verdict(&supply) {
+                    self.lines.insert(shard, line);
+                }
+                supply
+            };
+            let asked = asked.await;
+            let asked = asked.map_err(|failure| failure.context(given_for(shard, endpoint)));
+            if is_verdict(&asked) {
+                return asked;
+            }
+            failed = asked.err();
+        }
+        Err(failed.unwrap_or_else(|| anyhow!("shard {shard} has no endpoint").into()))
+    }
 }
 
-/// A newer line of a sender, which covers what another shard has received of it. Its endpoints take turns: one may be behind.
-async fn covering(
-    shards: &Shards,
-    endpoints: &[String],
-    old: &Supply,
-    cut: AuditError,
-) -> Result<(SupplyLine, Supply), Failure> {
-    let (sender, mut went_on) = (old.shard, false);
-    for turn in 0..NEWER_MAX {
-        // At once at first: on a busy network each pause leaves the other lines behind.
-        let (line, supply) = ask(shards, sender, endpoints, turn).await?;
-        if matches!(cut, AuditError::Cut { to, asset, received, .. } if supply.covers(to, asset, received))
-        {
-            return Ok((line, supply));
-        }
-        went_on |= supply.height > old.height;
-        tokio::time::sleep(PAUSE).await;
-    }
-    if went_on {
-        return Err(Failure::new(Kind::Unbalanced, anyhow!(cut)));
-    }
-    let error = anyhow!(
-        "{cut}. Either money was made, or the validators given for shard {sender} are behind: ask others, or again"
-    );
-    Err(Failure::new(Kind::Incomplete, error))
-}
-
-/// The line of the first endpoint that has one, going round from the one numbered `turn`.
-async fn ask(
-    shards: &Shards,
-    shard: ShardId,
-    endpoints: &[String],
-    turn: usize,
-) -> Result<(SupplyLine, Supply), Failure> {
-    let mut failed = None;
-    let (before, from) = endpoints.split_at(turn % endpoints.len().max(1));
-    for endpoint in from.iter().chain(before) {
-        let asked = async {
-            let client = connect(endpoint).await?;
-            let line = SupplyLine::fetch(&client, shard).await?;
-            let supply = line.verify(shards)?;
-            Ok::<_, Failure>((line, supply))
-        };
-        match asked.await {
-            Ok(found) => return Ok(found),
-            Err(failure) => failed = Some(failure.context(given_for(shard, endpoint))),
-        }
-    }
-    Err(failed.unwrap_or_else(|| anyhow!("shard {shard} has no endpoint").into()))
+/// Whether this is what committees have certified, good or bad. No other validator's answer makes up for a bad one.
+pub fn is_verdict<T>(outcome: &Result<T, Failure>) -> bool {
+    let failure = outcome.as_ref().err();
+    failure.is_none_or(|failure| failure.kind() == Kind::Unbalanced)
 }
 
 /// Adds up verified lines, and compares them with what genesis handed out.
 pub fn judge(shards: &Shards, lines: &[Supply]) -> Result<Audited, Failure> {
     let global = audit(lines).or_fail(Kind::Unbalanced)?;
     let is_market = |shard: &ShardId| shards.network.markets().any(|market| market == *shard);
+    let most = shards.network.supplies_most();
+    for (asset, found) in &global.assets {
+        let most = most.get(asset).copied().unwrap_or(0);
+        if found.supply > most {
+            let supply = found.supply;
+            let error = anyhow!(
+                "asset {asset}: there are {supply} atoms, and the genesis allows for {most}"
+            );
+            return Err(Failure::new(Kind::Unbalanced, error));
+        }
+    }
     let mut assets = Vec::new();
     for (asset, began) in shards.network.supplies() {
         let found = global.assets.get(&asset).copied().unwrap_or_default();

@@ -20,6 +20,7 @@ macro_rules! tell {
 
 /// What [`tell!`] does.
 pub fn line(line: fmt::Arguments<'_>) {
+    let line = crate::output::harmless(&line.to_string());
     let _ = writeln!(std::io::stderr().lock(), "{line}");
 }
 

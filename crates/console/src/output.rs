@@ -21,7 +21,7 @@ pub fn print<T: Serialize>(
     let shown = if json {
         serde_json::to_string_pretty(fact).context("the answer has no JSON form")?
     } else {
-        text(fact)
+        harmless(&text(fact))
     };
     let mut out = std::io::stdout().lock();
     // A reader that has seen enough (`| head`) is no failure.
@@ -31,6 +31,12 @@ pub fn print<T: Serialize>(
         }
         _ => Ok(()),
     }
+}
+
+/// Texts quote validators, who must not steer a terminal: of all control characters only line breaks and tabs stay.
+pub(crate) fn harmless(text: &str) -> String {
+    let steers = |letter: char| letter.is_control() && !matches!(letter, '\n' | '\t');
+    text.replace(steers, "\u{fffd}")
 }
 
 /// Writes a file that was asked for, over an older one that is no key store.

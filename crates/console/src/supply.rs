@@ -88,11 +88,26 @@ impl SupplyLine {
         format!("supply-{shard}.json")
     }
 
-    /// Writes the line into a directory, over an older one.
-    pub fn save(&self, directory: &Path) -> anyhow::Result<()> {
-        let text = serde_json::to_string_pretty(self).context("a supply line")?;
+    /// Writes lines into a directory. Older ones go first: beside newer ones they would make honest shards look like liars.
+    pub fn save_all<'a>(
+        directory: &Path,
+        shards: &Shards,
+        mut lines: impl Iterator<Item = &'a Self>,
+    ) -> anyhow::Result<()> {
         std::fs::create_dir_all(directory)
             .with_context(|| format!("cannot make {}", directory.display()))?;
+        for shard in shards.network.numbers() {
+            let path = directory.join(Self::name(shard));
+            if path.exists() {
+                std::fs::remove_file(&path)
+                    .with_context(|| format!("cannot remove {}", path.display()))?;
+            }
+        }
+        lines.try_for_each(|line| line.save(directory))
+    }
+
+    fn save(&self, directory: &Path) -> anyhow::Result<()> {
+        let text = serde_json::to_string_pretty(self).context("a supply line")?;
         let path = directory.join(Self::name(ShardId(self.shard)));
         let written = write_file(
             &path,

@@ -99,9 +99,24 @@ pub fn audit(lines: &[Supply]) -> Result<GlobalSupply, AuditError> {
     let mut global = GlobalSupply::default();
     for line in lines {
         for (asset, own) in &line.assets {
-            check_cut(&shards, line.shard, *asset, own)?;
+            let too_much = AuditError::Global { asset: *asset };
             let sums = global.assets.entry(*asset).or_default();
-            add_line(sums, own).ok_or(AuditError::Global { asset: *asset })?;
+            for &shard in own.flows.keys() {
+                let peer = shards.get(&shard).ok_or(AuditError::Missing { shard })?;
+                // The way there is counted with the peer's line, if that names this shard.
+                let theirs = peer.assets.get(asset);
+                let is_named = theirs.is_some_and(|theirs| theirs.flows.contains_key(&line.shard));
+                let here = under_way(peer, line, *asset)?;
+                let there = if is_named {
+                    0
+                } else {
+                    under_way(line, peer, *asset)?
+                };
+                for atoms in [here, there] {
+                    sums.in_flight = sums.in_flight.checked_add(atoms).ok_or(too_much)?;
+                }
+            }
+            add_line(sums, own).ok_or(too_much)?;
         }
     }
     for (asset, sums) in &mut global.assets {
@@ -115,38 +130,26 @@ pub fn audit(lines: &[Supply]) -> Result<GlobalSupply, AuditError> {
     Ok(global)
 }
 
-fn check_cut(
-    shards: &SortedMap<ShardId, &Supply>,
-    to: ShardId,
-    asset: AssetId,
-    own: &AssetSupply,
-) -> Result<(), AuditError> {
-    for (from, flow) in &own.flows {
-        let Some(peer) = shards.get(from) else {
-            return Err(AuditError::Missing { shard: *from });
-        };
-        if !peer.covers(to, asset, flow.received) {
-            let theirs = peer.flow(to, asset);
-            return Err(AuditError::Cut {
-                from: *from,
-                to,
-                asset,
-                received: flow.received,
-                sent: theirs.sent,
-                held: theirs.held_for,
-            });
-        }
+/// What one shard has sent another and that has not received. Counters wrap, so each way is judged and counted by itself.
+fn under_way(from: &Supply, to: &Supply, asset: AssetId) -> Result<i128, AuditError> {
+    let theirs = from.flow(to.shard, asset);
+    let received = to.flow(from.shard, asset).received;
+    if !from.covers(to.shard, asset, received) {
+        return Err(AuditError::Cut {
+            from: from.shard,
+            to: to.shard,
+            asset,
+            received,
+            sent: theirs.sent,
+            held: theirs.held_for,
+        });
     }
-    Ok(())
+    Ok(theirs.sent.wrapping_sub(received).cast_signed())
 }
 
 fn add_line(sums: &mut GlobalAsset, own: &AssetSupply) -> Option<()> {
     for part in [own.available, own.held, own.suspended, own.waiting] {
         sums.balances = sums.balances.checked_add(part)?;
-    }
-    for flow in own.flows.values() {
-        let net = flow.sent.wrapping_sub(flow.received).cast_signed();
-        sums.in_flight = sums.in_flight.checked_add(net)?;
     }
     sums.supply = sums.supply.checked_add(own.opening)?;
     sums.supply = sums.supply.checked_add(own.minted)?;

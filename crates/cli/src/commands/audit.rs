@@ -1,10 +1,10 @@
 //! `quorate audit`.
 
-use quorate_console::audit::{Audited, gather, judge};
+use quorate_console::audit::{Audited, Auditor, is_verdict, judge};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::output;
 use quorate_console::shards::Shards;
 use quorate_console::supply::SupplyLine;
+use quorate_console::{output, tell};
 
 use crate::args::AuditArgs;
 
@@ -21,13 +21,16 @@ pub(crate) async fn run(args: AuditArgs, json: bool) -> Result<(), Failure> {
         }
         None => {
             let endpoints = shards.endpoints(&args.shards).or_fail(Kind::Usage)?;
-            let (audited, lines) = gather(&shards, &endpoints).await?;
-            if let Some(directory) = &args.save {
-                for line in lines {
-                    line.save(directory).or_fail(Kind::File)?;
+            let mut auditor = Auditor::new(&shards, &endpoints);
+            let audited = auditor.audit().await;
+            if let Some(directory) = args.save.filter(|_| is_verdict(&audited)) {
+                match SupplyLine::save_all(&directory, &shards, auditor.lines()) {
+                    // That money was made matters more.
+                    Err(error) if audited.is_err() => tell!("error: {error:#}"),
+                    saved => saved.or_fail(Kind::File)?,
                 }
             }
-            audited
+            audited?
         }
     };
     output::print(json, &audited, Audited::text)?;

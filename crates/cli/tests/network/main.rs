@@ -7,6 +7,7 @@ mod anchor;
 mod bad_day;
 mod bank;
 mod beacon;
+mod captured;
 mod committee;
 mod compare;
 mod crowd;

@@ -6,6 +6,7 @@ use quorate_files::config::{Config, PacingConfig};
 use quorate_node::net::free_address;
 use serde_json::Value;
 
+use crate::captured::require_found_out;
 use crate::committee::{finished, hurried, quorate, until};
 use crate::layout::pace;
 use crate::pair::{ALL, FUNDS, Relay, Shard, lay_out_apart, run, start, swap};
@@ -255,6 +256,8 @@ async fn money_crosses_whoever_is_killed() {
     let forged = [&text[..at], digit, &text[at + 1..]].concat();
     std::fs::write(&line, forged).unwrap();
     assert_eq!(finished(&offline).status.code(), Some(5));
+    std::fs::write(&line, text).unwrap();
+    require_found_out(&one, &two, &lines).await;
 
     // A shard that does not answer is named, and the others are shown.
     ALL.iter().for_each(|index| one.committee.kill(*index));

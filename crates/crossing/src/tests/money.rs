@@ -296,6 +296,44 @@ fn lines_that_do_not_add_up_are_refused_with_what_is_wrong() {
 }
 
 #[test]
+fn counters_that_wrap_hide_no_money_that_was_made() {
+    const MADE: u128 = 1_000;
+    let verdict = |forge: &dyn Fn(&mut Flow), is_named: bool| {
+        let mut one = Shard::new(4, 1, &[(1, GOLD, 100)]).supply();
+        let mut two = Shard::new(4, 2, &[(11, GOLD, 10)]).supply();
+        let line = one.assets.get_mut(&GOLD).unwrap();
+        line.available += MADE;
+        forge(line.flows.entry(ShardId(2)).or_default());
+        one.check().unwrap();
+        if is_named {
+            let flows = &mut two.assets.get_mut(&GOLD).unwrap().flows;
+            flows.insert(ShardId(1), Flow::default());
+        }
+        audit(&[one, two])
+    };
+    for is_named in [false, true] {
+        let less_than_nothing = verdict(&|flow| flow.sent = MADE.wrapping_neg(), is_named);
+        assert!(
+            matches!(
+                less_than_nothing,
+                Err(AuditError::Cut {
+                    from: ShardId(1),
+                    ..
+                })
+            ),
+            "{less_than_nothing:?}"
+        );
+        // Almost half of all numbers is under way in either direction.
+        let both_ways = |flow: &mut Flow| {
+            flow.sent = (1 << 127) - MADE / 2;
+            flow.received = flow.sent.wrapping_neg();
+        };
+        let too_much = AuditError::Global { asset: GOLD };
+        assert_eq!(verdict(&both_ways, is_named), Err(too_much));
+    }
+}
+
+#[test]
 fn an_older_line_of_the_sender_is_no_cut_and_a_newer_one_is() {
     let mut one = Shard::new(4, 1, &[(1, GOLD, 100)]);
     let mut two = Shard::new(4, 2, &[(11, GOLD, 10)]);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use quorate_console::audit::gather;
+use quorate_console::audit::Auditor;
 use quorate_console::beacon::BeaconState;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
@@ -266,7 +266,8 @@ async fn attend(
         .try_for_each(Committee::require_all_running)?;
     let of_markets = committees[networks.len()..].iter().zip(&markets);
     let markets = visits.check(of_markets, shards).await?;
-    let (audit, _) = telling("adding up the money", gather(shards, &endpoints)).await?;
+    let mut auditor = Auditor::new(shards, &endpoints);
+    let audit = telling("adding up the money", auditor.audit()).await?;
     let state = BeaconState::ask(&Client::connect(&endpoint).await?, &shards.network).await?;
     let mut summaries = Vec::new();
     for (network, committee) in networks.iter().zip(committees.iter()) {
