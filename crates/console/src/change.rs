@@ -10,8 +10,8 @@ use quorate_rpc::rejection_of;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_types::limits::{COMMITTEE_MAX, COMMITTEE_MIN};
 use quorate_types::{
-    ChainId, Committee, Decode, DomainTag, Duty, Encode, Epoch, IdentityKey, IdentitySignature,
-    RejectCode, Seats,
+    ChainId, Committee, Decode, DomainTag, Duty, Encode, Epoch, Genesis, IdentityKey,
+    IdentitySignature, RejectCode, Seats,
 };
 use tokio::time::Instant;
 use tonic::Status;
@@ -27,6 +27,12 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How long a change may take that nobody holds up.
 const PATIENCE: Duration = Duration::from_secs(120);
 
+/// How long an honest validator may tell of one committee and prove another, at a turn.
+const TURNING: Duration = Duration::from_secs(2);
+
+/// How far ahead of the clock a member's last word may be numbered, in milliseconds: a year.
+const AHEAD_MAX: u64 = 365 * 86_400_000;
+
 /// How far the change is, by the endpoint's word. None where the committee does not change by itself: the chain lives under the first
 /// rules, or the endpoint's program is as old as they are.
 pub async fn progress(client: &Client) -> Result<Option<Progress>, Failure> {
@@ -40,6 +46,41 @@ pub async fn progress(client: &Client) -> Result<Option<Progress>, Failure> {
         bytes => Progress::from_bytes(bytes)
             .map(Some)
             .or_fail(Kind::Endpoint),
+    }
+}
+
+/// As [`progress`], for whoever signs by it: who sits, and in which epoch, is what a term proves. Before the first turn it is what the
+/// genesis says, if there is one. A term that is over gives a word that the chain refuses.
+pub async fn proved_progress(
+    client: &Client,
+    trust: &Trust,
+    genesis: Option<&Genesis>,
+) -> Result<Option<Progress>, Failure> {
+    let start = Instant::now();
+    loop {
+        let told = match progress(client).await? {
+            Some(told) if !told.is_drawn => told,
+            // Members have no say.
+            other => return Ok(other),
+        };
+        let (term, _) = look(client, trust).await?;
+        let (epoch, members) = match (&term, genesis) {
+            (Some(term), _) => (term.committee.epoch(), term.committee.members()),
+            (None, Some(genesis)) => (genesis.epoch, &genesis.members[..]),
+            (None, None) => return Ok(Some(told)),
+        };
+        let sitting = told.sitting.iter().map(|sitter| sitter.identity);
+        let members = members.iter().map(|member| member.identity);
+        if epoch.0.checked_add(1) == Some(told.epoch.0) && sitting.eq(members) {
+            return Ok(Some(told));
+        }
+        if start.elapsed() > TURNING {
+            let error = anyhow!(
+                "nothing is signed: the endpoint tells of another committee than it proves, that of epoch {epoch}. Ask your own validator"
+            );
+            return Err(Failure::new(Kind::Unverified, error));
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
     }
 }
 
@@ -64,7 +105,7 @@ pub async fn name(
     let mut word = Seats {
         chain,
         epoch: before.epoch,
-        sequence: now.max(known(before).map_or(0, |known| known.saturating_add(1))),
+        sequence: sequence_after(known(before), now)?,
         by,
         seats,
         quorum: None,
@@ -98,6 +139,18 @@ pub async fn name(
             _ => tokio::time::sleep(LOOK_EVERY).await,
         }
     }
+}
+
+/// The number of a member's next word. An endpoint must not talk it into one after which none can come.
+fn sequence_after(known: Option<u64>, now: u64) -> Result<u64, Failure> {
+    let next = known.map_or(0, |known| known.saturating_add(1));
+    if next.saturating_sub(now) > AHEAD_MAX {
+        let error = anyhow!(
+            "nothing is signed: the endpoint says that this member's last word is more than a year ahead of this clock"
+        );
+        return Err(Failure::new(Kind::Endpoint, error));
+    }
+    Ok(next.max(now))
 }
 
 /// Why a word for so many seats is refused, where it would be as long as this committee sits.
@@ -228,4 +281,19 @@ fn waits_in(ceremony: &Ceremony, progress: &Progress) -> (String, Vec<IdentityKe
         ceremony.quorum
     );
     (story, missing.map(|(_, seat)| seat.identity).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_word_leaves_room_for_a_later_one() {
+        let now = 1_800_000_000_000;
+        let after = |known, now| sequence_after(known, now).ok();
+        assert_eq!(after(None, now), Some(now));
+        assert_eq!(after(Some(u64::MAX - 1), now), None);
+        let furthest = after(Some(now + AHEAD_MAX - 1), now);
+        assert_eq!(after(furthest, now + 1), Some(now + AHEAD_MAX + 1));
+    }
 }

@@ -43,6 +43,19 @@ pub fn read(share: &Path) -> Vec<Hash32> {
     text.lines().filter_map(Hash32::from_hex).collect()
 }
 
+/// Whether a file is the one that [`write()`] makes for a share, there yet or not.
+#[must_use]
+pub fn lies_at(share: &Path, file: &Path) -> bool {
+    let folder = |path| {
+        std::path::absolute(path)
+            .ok()?
+            .parent()?
+            .canonicalize()
+            .ok()
+    };
+    path_of(share).file_name() == file.file_name() && folder(share) == folder(file)
+}
+
 fn path_of(share: &Path) -> PathBuf {
     let mut name = share.file_name().unwrap_or_default().to_owned();
     name.push(".seat");

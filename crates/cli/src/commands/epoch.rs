@@ -239,7 +239,13 @@ async fn status(args: &TrustArgs, endpoint: &str, json: bool) -> Result<(), Fail
                     None => "this committee does not change by itself".into(),
                 },
             ),
-            ("verified", format!("trusting {}", shown.trusted)),
+            (
+                "verified",
+                format!(
+                    "the committee and the rules, trusting {}; the rest, and that none is newer, is this validator's word",
+                    shown.trusted
+                ),
+            ),
         ]);
         if let Some(shards) = &shown.shards {
             text.push_str(&output::list([("shards   ", shards.text())]));
@@ -376,6 +382,13 @@ fn seat(args: &SeatArgs, json: bool) -> Result<(), Failure> {
     let seat = Seat::sign(member, &share, &names);
     let text = serde_json::to_string_pretty(&seat).or_fail(Kind::Other)?;
     Keystore::require_none(&args.out).or_fail(Kind::File)?;
+    if quorate_files::seat::lies_at(&args.share_keystore, &args.out) {
+        let error = anyhow!(
+            "{} is for the validator's consent: give another --out",
+            args.out.display()
+        );
+        return Err(Failure::new(Kind::File, error));
+    }
     let consent = quorate_files::seat::write(&args.share_keystore, &names).or_fail(Kind::File)?;
     write_file(
         &args.out,

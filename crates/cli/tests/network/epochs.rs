@@ -1,5 +1,7 @@
 //! A running chain goes from one committee to the next, as operators do it: a resharing by files, and `quorate epoch`.
 
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::process::Stdio;
 
 use nix::sys::signal::{Signal, kill};
@@ -98,13 +100,13 @@ fn configure(committee: &Committee, newcomer: &Config, peer: &Peer) {
 /// `epoch seat` signs nothing for a validator that could not go on.
 fn sign_in_vain(committee: &Committee, newcomer: &Peer) {
     let share = "validator-0/next/key/share.json";
-    let refuses = |reason: &str, spoil: &dyn Fn(&mut Config)| {
+    let refuses_to = |out: &str, reason: &str, spoil: &dyn Fn(&mut Config)| {
         let mut config = Config::read(&committee.config(0)).unwrap();
         spoil(&mut config);
         std::fs::write(committee.path("spoilt.toml"), config.to_toml()).unwrap();
         let refused = quorate(&["epoch", "seat", "--epoch", "1", "--transcript", "next.bin"])
             .args(["--genesis", "genesis.json", "--config", "spoilt.toml"])
-            .args(["--share-keystore", share, "--out", "word.json"])
+            .args(["--share-keystore", share, "--out", out])
             .args(["--passphrase-file", "passphrase"])
             .current_dir(committee.path(""))
             .output()
@@ -115,6 +117,9 @@ fn sign_in_vain(committee: &Committee, newcomer: &Peer) {
         assert!(!committee.path("word.json").exists());
         assert!(!quorate_files::seat::is_taken(&committee.path(share)));
     };
+    refuses_to(&format!("./{share}.seat"), "another --out", &|_| {});
+    let refuses =
+        |reason: &str, spoil: &dyn Fn(&mut Config)| refuses_to("word.json", reason, spoil);
     refuses("next_share_keystore = ", &|config| {
         config.next_share_keystore = None
     });
@@ -196,6 +201,52 @@ fn name_in_vain(committee: &Committee, newcomer: &Peer) {
     }
 }
 
+/// `epoch next` seats nobody whom the endpoint passes off as a member.
+fn name_at_a_liar(committee: &Committee, newcomer: &Peer) {
+    let genesis = genesis_file::read(&committee.path("genesis.json")).unwrap();
+    let (member, stranger) = (genesis.members[3].identity.0, newcomer.identity.0);
+    let (liar, honest) = (
+        TcpListener::bind("127.0.0.1:0").unwrap(),
+        committee.listen(0).public,
+    );
+    let url = format!("http://{}", liar.local_addr().unwrap());
+    std::thread::spawn(move || {
+        let (mut client, mut server) = (
+            liar.accept().unwrap().0,
+            TcpStream::connect(honest).unwrap(),
+        );
+        let (mut from, mut to) = (client.try_clone().unwrap(), server.try_clone().unwrap());
+        std::thread::spawn(move || std::io::copy(&mut from, &mut to));
+        let mut buffer = vec![0; 1 << 16];
+        while let Ok(length @ 1..) = server.read(&mut buffer) {
+            let answer = &mut buffer[..length];
+            while let Some(at) = answer.windows(member.len()).position(|it| it == member) {
+                answer[at..at + member.len()].copy_from_slice(&stranger);
+            }
+            let _ = client.write_all(answer);
+        }
+    });
+    let refused = quorate(&[
+        "epoch",
+        "next",
+        "--endpoint",
+        &url,
+        "--genesis",
+        "genesis.json",
+    ])
+    .args(["--identity-keystore", "validator-0/identity.json"])
+    .args(["--passphrase-file", "passphrase"])
+    .current_dir(committee.path(""))
+    .output()
+    .unwrap();
+    let story = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(5), "{story}");
+    assert!(
+        story.contains("another committee than it proves"),
+        "{story}"
+    );
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_chain_goes_on_with_another_committee() {
     let mut committee = Committee::start();
@@ -204,6 +255,7 @@ async fn a_chain_goes_on_with_another_committee() {
 
     let (newcomer, peer) = newcomer(&committee, LEAVER);
     name_in_vain(&committee, &peer);
+    name_at_a_liar(&committee, &peer);
     let mut addresses: Vec<String> = (0..3)
         .map(|index| committee.listen(index).peer.to_string())
         .collect();

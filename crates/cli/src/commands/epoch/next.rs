@@ -1,13 +1,14 @@
 //! `quorate epoch next`: who sits next, said once by each operator. The validators do the rest.
 
 use anyhow::{anyhow, ensure};
-use quorate_console::change::{liars, name, progress, waits};
+use quorate_console::change::{liars, name, proved_progress, waits};
 use quorate_console::client::Client;
 use quorate_console::convicted::convicted;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::output;
 use quorate_console::trust::Trust;
+use quorate_files::genesis_file;
 use quorate_ledger::duties::record::Progress;
 use quorate_types::IdentityKey;
 use serde::Serialize;
@@ -72,6 +73,8 @@ struct NamedSeats {
     /// How many members have named other seats. `change` is of those that most have named.
     named_otherwise: usize,
     change: Change,
+    /// Whose word it is who sits now.
+    trusted: String,
 }
 
 pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
@@ -80,7 +83,9 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
     let identity = keys::identity(&args.identity_keystore, &passphrase).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
     let trust = Trust::establish(args.trust.genesis.as_deref(), &client).await?;
-    let Some(before) = progress(&client).await? else {
+    let genesis = args.trust.genesis.as_deref().map(genesis_file::read);
+    let genesis = genesis.transpose().or_fail(Kind::File)?;
+    let Some(before) = proved_progress(&client, &trust, genesis.as_ref()).await? else {
         let error = anyhow!(
             "this committee does not change by itself: the chain lives under rules 1 (quorate epoch seat and turn)"
         );
@@ -119,12 +124,17 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
         convicted,
         named_otherwise: otherwise.count(),
         change: Change::new(&after),
+        trusted: trust.source,
     };
     output::print(json, &named, |named| {
         let mut text = output::list([
             ("for epoch", named.epoch.to_string()),
             ("seats", named.seats.len().to_string()),
             ("next", named.change.text()),
+            (
+                "verified",
+                format!("who sits now, trusting {}", named.trusted),
+            ),
         ]);
         for (index, member) in named.seats.iter().enumerate() {
             text.push_str(&format!("{index:>9}  {member}\n"));
