@@ -51,7 +51,7 @@ pub use cipher::{SCRYPT_LOG2_DEFAULT, SCRYPT_LOG2_DEVNET, ScryptCost, ScryptCost
 pub use document::MalformedKeystore;
 pub use error::KeystoreError;
 pub use passphrase::{PASSPHRASE_CREDENTIAL, PASSPHRASE_FILE_VARIABLE, Passphrase};
-pub use sealing::{SEALING_SUFFIX, erase, is_erased, rotate};
+pub use sealing::{SEALING_SUFFIX, copy_beside, erase, is_erased, rotate};
 
 use document::Document;
 use sealing::SealingKey;

@@ -43,7 +43,7 @@ fn a_change_that_got_half_way_is_finished_by_the_next() {
     wallet(&desk, "wallet.json", "passphrase");
     erasable(&desk, "encryption.json");
     let before = Keystore::read(&desk.path("wallet.json")).unwrap();
-    fs::copy(desk.path("encryption.json"), desk.path("copy.json")).unwrap();
+    let backup = fs::read_to_string(desk.path("encryption.json")).unwrap();
 
     assert_eq!(change(&desk, &["encryption.json"]).json()["drawn"], true);
     let drawn = fs::read(desk.path("new")).unwrap();
@@ -56,6 +56,7 @@ fn a_change_that_got_half_way_is_finished_by_the_next() {
     for name in ["encryption.json", "wallet.json"] {
         assert!(opens(&desk, name, "new") && !opens(&desk, name, "passphrase"));
     }
+    desk.write("copy.json", &backup, 0o600);
     assert!(!opens(&desk, "copy.json", "passphrase"));
     let after = Keystore::read(&desk.path("wallet.json")).unwrap();
     assert_eq!(
@@ -81,6 +82,17 @@ fn nothing_is_changed_unless_all_open() {
     fs::copy(desk.path("foreign.json"), desk.path("new")).unwrap();
     change(&desk, &["wallet.json"]).fails(3, &["new is a key store"]);
     assert!(opens(&desk, "wallet.json", "passphrase"));
+}
+
+#[test]
+fn a_copy_does_not_take_the_sealing_key_of_the_key_store_beside_it() {
+    let desk = Desk::new();
+    erasable(&desk, "share.json");
+    fs::copy(desk.path("share.json"), desk.path("backup.json")).unwrap();
+    for named in [&["backup.json"][..], &["backup.json", "share.json"]] {
+        change(&desk, named).fails(3, &["nothing was changed", "have one sealing key"]);
+    }
+    assert!(opens(&desk, "share.json", "passphrase"));
 }
 
 #[test]

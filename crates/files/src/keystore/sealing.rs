@@ -181,6 +181,19 @@ pub fn is_erased(path: &Path) -> bool {
     Keystore::inspect(path).is_ok_and(|keystore| keystore.is_erased(path))
 }
 
+/// Another key store beside an erasable one that has the same sealing key: it opens no more once either gets a new one.
+#[must_use]
+pub fn copy_beside(path: &Path, keystore: &Keystore) -> Option<PathBuf> {
+    let name = keystore.document.sealing()?;
+    let entries = fs::read_dir(directory(path)).ok()?.flatten();
+    // A link leads to what is new, too, and a pipe would be waited for.
+    let files = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()));
+    let others = files.filter(|file| Some(&*file.file_name()) != path.file_name());
+    let shares_it = |other: Keystore| other.document.sealing() == Some(name);
+    let mut others = others.map(|file| file.path());
+    others.find(|other| Keystore::inspect(other).is_ok_and(shares_it))
+}
+
 /// Puts another passphrase on a key store. Whatever happens, the file is whole and opens with one of the two. An erasable
 /// key store gets a new sealing key, and the old one is destroyed.
 ///

@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, shell};
 use quorate_files::keystore::{self, Keystore, KeystoreError, Passphrase};
@@ -165,6 +165,12 @@ fn place(named: &Path, keystore: &Keystore) -> anyhow::Result<PathBuf> {
         "{shown} is a link, and the new sealing key would not lie beside it: name {} instead, in a configuration too",
         path.display()
     );
+    if let Some(copy) = keystore::copy_beside(&path, keystore) {
+        bail!(
+            "{shown} and {} have one sealing key, and only one of them would open afterwards: delete the one that is not used",
+            copy.display()
+        );
+    }
     let owner = fs::metadata(&path).with_context(failed)?.uid();
     ensure!(
         owner == nix::unistd::geteuid().as_raw(),
