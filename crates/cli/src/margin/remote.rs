@@ -10,6 +10,7 @@ use quorate_rpc::settlement::v1::{
 };
 use quorate_rpc::types::v1::Verdict;
 use quorate_settlement::{Clock, Feed};
+use quorate_types::limits::FEEDS_MAX;
 use quorate_types::{AccountId, Decode, Encode, EntryKey, FeedId};
 
 use super::plot::{self, Figure, Point};
@@ -19,8 +20,10 @@ use super::shown::{
 
 /// Collateral stands under its asset's number with this bit set.
 const COLLATERAL: u32 = 1 << 31;
-/// Characters of an id that tell operations apart.
-const SHORT: usize = 12;
+/// Bytes of an id that tell operations apart.
+const SHORT: usize = 6;
+/// Above all amounts of a market, and low enough for adding a few.
+const ATOMS_MAX: u128 = 1 << 120;
 
 /// Asks a validator, and gives what it says with a picture.
 pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, String), Failure> {
@@ -62,6 +65,8 @@ async fn entry<T: Decode>(client: &Client, key: EntryKey) -> Result<T, Failure> 
 }
 
 fn read(answer: &GetMarginResponse) -> anyhow::Result<(Facts, String)> {
+    let feeds = answer.feeds.len();
+    anyhow::ensure!(feeds <= FEEDS_MAX as usize, "the answer has {feeds} feeds");
     let outlook = answer.outlook.as_ref();
     let outlook = outlook.context("the answer has no verdict")?;
     let (robust, surplus) = (atoms(&outlook.robust_atoms)?, atoms(&answer.surplus_atoms)?);
@@ -157,16 +162,32 @@ fn figure(feed: &FeedMargin) -> anyhow::Result<Figure> {
 }
 
 fn name(operation: &PendingOperation) -> String {
-    let mut name = hex::encode(&operation.id);
-    name.truncate(SHORT);
-    name
+    hex::encode(operation.id.get(..SHORT).unwrap_or(&operation.id))
 }
 
 fn atoms(text: &str) -> anyhow::Result<i128> {
-    let parsed = text.parse();
+    let parsed = text.parse::<i128>().ok();
+    let parsed = parsed.filter(|atoms| atoms.unsigned_abs() <= ATOMS_MAX);
     parsed.with_context(|| format!("the answer has \"{text}\" where an amount should be"))
 }
 
 fn all<T, U>(from: &[T], to: impl Fn(&T) -> anyhow::Result<U>) -> anyhow::Result<Vec<U>> {
     from.iter().map(to).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_no_market_has_is_neither_kept_nor_added() {
+        let long = PendingOperation {
+            id: vec![0xab; 1 << 20].into(),
+            ..PendingOperation::default()
+        };
+        let name = name(&long);
+        assert!(name == "abababababab" && name.capacity() < 100);
+        assert_eq!(atoms("-5").unwrap(), -5);
+        assert!(atoms(&i128::MIN.to_string()).is_err());
+    }
 }

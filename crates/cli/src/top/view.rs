@@ -53,8 +53,10 @@ fn summary(network: &Network) -> Line {
     let ready = Line::colored(format!("{ready} of {all} ready"), color);
     let paused = if network.paused { "  paused" } else { "" };
     let paused = Line::styled(paused.to_owned().reverse());
-    let mut said = network.statuses();
-    let Some((status, info)) = said.find_map(|status| Some((status, status.info.as_ref()?))) else {
+    let said = network.statuses();
+    let said = said.filter_map(|status| Some((status, status.info.as_ref()?)));
+    // The last word of one that has stopped stays.
+    let Some((status, info)) = said.max_by_key(|(_, info)| info.epoch()) else {
         let answers = |member: &Member| {
             matches!(
                 member.absence,

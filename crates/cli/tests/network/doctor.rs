@@ -193,9 +193,13 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
 
     let pid = Pid::from_raw(committee.pid(0).try_into().unwrap());
     kill(pid, Signal::SIGSTOP).unwrap();
-    let paused = doctor(&committee, |_| {});
+    // As that of a member who waits for a state.
+    let open = TcpListener::bind("127.0.0.1:0").unwrap();
+    let silent = open.local_addr().unwrap().to_string();
+    let paused = doctor(&committee, |config| config.peers[3].address = silent);
     kill(pid, Signal::SIGCONT).unwrap();
     paused.names("fail", "is paused, or hangs");
+    paused.names("warn", "the port is open, and nobody answers; it starts");
 
     committee.kill(0);
     what_keeps_a_store_from_opening_is_named(&committee);

@@ -1,6 +1,7 @@
 //! Looking whether the right validator answers at an address, as a list of peers says.
 
 use std::io::{self, ErrorKind};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_types::ValidatorIndex;
 use tokio_rustls::TlsConnector;
@@ -19,6 +20,9 @@ pub enum AddressFault {
     /// Nobody takes a connection there.
     #[error("nobody is reached there: {0}")]
     Unreachable(io::Error),
+    /// Somebody does, and says nothing.
+    #[error("the port is open, and nobody answers")]
+    Silent,
     /// Somebody does who is no validator.
     #[error("whoever answers there is no validator: {0}")]
     Foreign(io::Error),
@@ -40,9 +44,14 @@ pub async fn identity_at(
     address: &str,
 ) -> Result<(), AddressFault> {
     let connector = TlsConnector::from(tls.client_config(expected)?);
+    let is_open = &AtomicBool::new(false);
     let secured = |there| {
         let (connector, network) = (connector.clone(), tls.network().clone());
-        async move { connector.connect(network, connect(there).await?).await }
+        async move {
+            let stream = connect(there).await?;
+            is_open.store(true, Ordering::Relaxed);
+            connector.connect(network, stream).await
+        }
     };
     let failed = match dial(&system_names(), address, secured).await {
         Ok(_) => return Ok(()),
@@ -60,9 +69,14 @@ pub async fn identity_at(
         )
     };
     let foreign = failed.iter().any(|(_, error)| foreign(error));
+    let is_late = failed
+        .iter()
+        .any(|(_, error)| error.kind() == ErrorKind::TimedOut);
     let error = Unreachable::Addresses(failed).into_io();
     Err(if foreign {
         AddressFault::Foreign(error)
+    } else if is_late && is_open.load(Ordering::Relaxed) {
+        AddressFault::Silent
     } else {
         AddressFault::Unreachable(error)
     })

@@ -38,7 +38,8 @@ impl Finding {
         Self {
             verdict,
             about: about.into(),
-            says: says.into(),
+            // It may quote a peer, whose line breaks would forge findings.
+            says: says.into().replace('\n', " "),
         }
     }
 }

@@ -87,8 +87,8 @@ pub(super) async fn look(
             _ => None,
         })
     };
-    let newest = greetings().map(|greeting| greeting.hello.certified_height());
-    let newest = newest.max().unwrap_or_default();
+    let heights = greetings().map(|greeting| greeting.hello.certified_height());
+    let newest = surely_reached(heights.collect(), committee.faults());
     for (peer, met) in &met {
         found.push(judge(committee, peer, met, newest));
     }
@@ -101,11 +101,8 @@ pub(super) async fn look(
     }
     let others = greetings().filter(|greeting| greeting.hello.another_process);
     let others = others.count();
-    if process != Process::Runs && others > 0 {
-        let says = format!(
-            "another process with this validator's identity takes part at {others} peers: two that sign convict it, so end one of them for good"
-        );
-        found.push(Finding::fail("identity", says));
+    if process != Process::Runs {
+        found.extend(rival(others, committee.faults()));
     }
     found.extend(machine::clock(
         greetings().filter_map(|greeting| greeting.ahead).collect(),
@@ -176,6 +173,25 @@ impl Visitor {
     }
 }
 
+/// The highest of the heights that peers claim which `liars` of them cannot have made up.
+fn surely_reached(mut heights: Vec<u64>, liars: u16) -> u64 {
+    heights.sort_unstable();
+    let honest = heights.into_iter().nth_back(liars.into());
+    honest.unwrap_or_default()
+}
+
+/// What it means that so many peers know another process with this identity.
+fn rival(peers: usize, liars: u16) -> Option<Finding> {
+    let says =
+        format!("another process with this validator's identity takes part at {peers} peers");
+    if peers > liars.into() {
+        let says = format!("{says}: two that sign convict it, so end one of them for good");
+        return Some(Finding::fail("identity", says));
+    }
+    let says = format!("{says}, by their word, and so few may lie: make sure that there is none");
+    (peers > 0).then(|| Finding::warn("identity", says))
+}
+
 /// What people call a validator: its number in the committee, or how its identity begins.
 fn name(committee: &Committee, identity: &IdentityKey) -> String {
     let index = committee.index_of(identity);
@@ -185,7 +201,7 @@ fn name(committee: &Committee, identity: &IdentityKey) -> String {
     )
 }
 
-/// Judges what was met at a peer's address. `newest` is the highest height that any peer has certified.
+/// Judges what was met at a peer's address. `newest` is a height that an honest peer has certified.
 fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: u64) -> Finding {
     let about = format!("peer {}", name(committee, &peer.identity));
     let address = &peer.address;
@@ -193,7 +209,7 @@ fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: u64) -> Finding 
         Met::Fault(AddressFault::Wrong(wrong)) => {
             Finding::fail(about, misled(committee, address, wrong))
         }
-        Met::Fault(AddressFault::Unreachable(_))
+        Met::Fault(AddressFault::Unreachable(_) | AddressFault::Silent)
             if committee.index_of(&peer.identity).is_none() =>
         {
             let says = format!(
@@ -205,6 +221,11 @@ fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: u64) -> Finding 
         Met::Fault(fault @ AddressFault::Unreachable(_)) => {
             let says =
                 format!("{address}: {fault}; it does not run, or something keeps its port closed");
+            Finding::warn(about, says)
+        }
+        Met::Fault(fault @ AddressFault::Silent) => {
+            let says =
+                format!("{address}: {fault}; it starts, waits for a state to join with, or hangs");
             Finding::warn(about, says)
         }
         Met::Fault(fault) => Finding::fail(about, format!("{address}: {fault}")),
@@ -365,5 +386,15 @@ mod tests {
             assert!(found.says.contains(named), "{}", found.says);
         }
         assert!(numbers("0.10.0") > numbers("0.9.9"));
+    }
+
+    #[test]
+    fn one_liar_of_four_decides_nothing_and_forges_no_line() {
+        assert_eq!(surely_reached(vec![70, u64::MAX, 900], 1), 900);
+        assert_eq!(surely_reached(vec![u64::MAX], 1), 0);
+        let verdicts = [0, 1, 2].map(|peers| rival(peers, 1).map(|found| found.verdict));
+        assert_eq!(verdicts, [None, Some(Verdict::Warn), Some(Verdict::Fail)]);
+        let found = standing("peer 1".into(), "0.2.0\nok    disk", 1, 1);
+        assert_eq!(found.says.lines().count(), 1);
     }
 }

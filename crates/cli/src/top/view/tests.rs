@@ -68,6 +68,17 @@ fn a_validator_is_behind_those_of_its_own_chain_alone() {
 }
 
 #[test]
+fn the_heading_has_the_epoch_of_those_who_go_on() {
+    let mut network = Network::new(["ada", "bo"].map(String::from).into_iter());
+    let now = Instant::now();
+    network.tell(0, now, Ok(says(0, 5, None)));
+    let mut turned = says(1, 90, None);
+    turned.info.as_mut().unwrap().epoch = Some(3);
+    network.tell(1, now, Ok(turned));
+    line_with(&shown(&network, now, 120, 20), "epoch 3");
+}
+
+#[test]
 fn a_killed_validator_is_seen_by_whoever_watches() {
     let mut network = Network::new((0..4).map(|name| format!("validator-{name}")));
     let began = Instant::now();
