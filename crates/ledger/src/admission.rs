@@ -6,6 +6,7 @@
 mod deliveries;
 mod pending;
 
+use quorate_crossing::AtomicStatus;
 use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_types::{
     AccountId, AssetId, Body, Commit, Epoch, Predecessor, RejectCode, Round, SignedTransaction,
@@ -414,7 +415,12 @@ impl Admission {
             return Err(RejectCode::AtomicElsewhere);
         }
         let ahead = transaction.expiry.0.checked_sub(self.epoch().0);
-        if ahead.is_none_or(|ahead| ahead > EXPIRY_AHEAD_MAX) {
+        // A voter in a later epoch can make one known whose expiry is too far ahead here: a cancel is what ends it.
+        let has_heard = || {
+            let place = AtomicStatus::key(own, own, transaction.id());
+            self.snapshot.prove(&StateKey::Crossing(place)).0.is_some()
+        };
+        if ahead.is_none_or(|ahead| ahead > EXPIRY_AHEAD_MAX && (submitted || !has_heard())) {
             return Err(RejectCode::AtomicExpired);
         }
         // What a stopped shard decides may be held for ever, and what it is credited be lost. A cancel only frees.

@@ -254,6 +254,36 @@ fn a_cancel_frees_what_is_held_unless_it_comes_too_late() {
     assert_eq!(one.free(&alice), 975);
 }
 
+#[test]
+fn a_cancel_that_expires_far_ahead_is_admitted_once_a_vote_has_made_it_known() {
+    let (alice, bob) = (Person::new(1), Person::new(2));
+    let (mut one, mut two) = shards(&[&alice], &[&bob]);
+    one.turn();
+    let mut far = swap(&one, (1, 2), 30, 5).transaction;
+    far.expiry = Epoch(10);
+    let far = sign(far, &[1, 2]);
+    let cancel = Cancel {
+        key: owner(1).public(),
+        signature: owner(1).sign(DomainTag::AtomicCancel, far.id().0.as_ref()),
+        signed: far.clone(),
+    };
+    let (from, cancel) = (bob.id, cancel.to_bytes());
+    let mut cancel = transaction(&two.genesis, Body::CancelAtomic { from, cancel }, 0);
+    cancel.max_fee = 100;
+    let cancel = bob.sign(cancel);
+    let expired = AdmissionError::Rejected(RejectCode::AtomicExpired);
+    assert_eq!(
+        admission(&two).admit(cancel.clone(), Round(0)).err(),
+        Some(expired)
+    );
+
+    assert_eq!(one.run(&[submit(&one, &alice, &far, 0)]), [None]);
+    settle(&mut one, &mut two);
+    admission(&two).admit(cancel.clone(), Round(0)).unwrap();
+    // Its one voter has spoken. While another is silent it would be aborted.
+    assert_eq!(two.run(&[cancel]), [Some(RejectCode::AtomicDecided)]);
+}
+
 /// All its shards remember the abort until it expires, also if nobody has paid for the transaction.
 #[test]
 fn a_cancel_costs_what_its_transaction_does() {
