@@ -238,6 +238,28 @@ test("validators must answer for the page's shard, and files may be of any", asy
   assert.match(await page.locator("#answer").innerText(), /this says nothing/);
 });
 
+test("an answer stands under no later question", async () => {
+  let answer;
+  const late = new Promise((resolve) => { answer = resolve; });
+  await among([async (subject) => subject === "receipt" ? late : bodyOf(FINAL)]);
+  await find(FINAL.proved.height);
+  const atOnce = await page.evaluate((id) => {
+    document.querySelector("#query").value = id;
+    document.querySelector("#search").requestSubmit();
+    return document.querySelector("#answer").textContent;
+  }, PAYMENT.proved.transaction);
+  assert.equal(atOnce, "Looking…");
+  const { text } = await find(FINAL.proved.height);
+  const answered = page.waitForEvent("requestfinished", (request) => request.url().includes("/receipt/"));
+  answer(bodyOf(PAYMENT));
+  await answered;
+  await page.waitForTimeout(500);
+  assert.equal(await page.locator("#answer").innerText(), text);
+  await page.fill("#query", "100%");
+  await page.click("#search button");
+  assert.match(await page.locator("#answer p").textContent(), /^Neither a height nor an id/);
+});
+
 test("receipts say what they leave open", async () => {
   for (const [receipt, note] of [[REFUSAL, /may have been applied at another height/], [PAYMENT, /may abort/]]) {
     await among([having({ receipt })]);

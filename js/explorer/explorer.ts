@@ -164,12 +164,14 @@ class Explorer {
     const text = query.trim().toLowerCase();
     const answer = at("answer");
     answer.hidden = false;
-    answer.replaceChildren("Looking…");
+    // A later question takes this away, and with it the place for a late answer.
+    const place = make("span", "", "Looking…");
+    answer.replaceChildren(place);
     const notes: Content[] = [];
     try {
-      answer.replaceChildren(...card(await this.#find(text, notes)), ...notes);
+      place.replaceWith(...card(await this.#find(text, notes)), ...notes);
     } catch (error) {
-      answer.replaceChildren(make("p", "", messageOf(error)), ...notes);
+      place.replaceWith(make("p", "", messageOf(error)), ...notes);
     }
   }
 
@@ -291,16 +293,18 @@ async function start(): Promise<void> {
 
   const query = at("query") as HTMLInputElement;
   const fromAddress = () => {
-    const asked = decodeURIComponent(location.hash.slice(1));
+    // Heights and ids have nothing that is escaped.
+    const asked = location.hash.slice(1);
     if (!asked) return;
     query.value = asked;
     void explorer.lookUp(asked);
   };
   at("search").addEventListener("submit", (event) => {
     event.preventDefault();
-    const asked = `#${query.value.trim()}`;
-    if (location.hash === asked) fromAddress();
-    else location.hash = asked;
+    const asked = query.value.trim();
+    // Not by `hashchange`, until which the last answer would stand under the new question.
+    if (location.hash !== `#${asked}`) history.pushState(null, "", `#${asked}`);
+    void explorer.lookUp(asked);
   });
   addEventListener("hashchange", fromAddress);
   at("file").addEventListener("change", async (event) => {
@@ -308,6 +312,7 @@ async function start(): Promise<void> {
     const file = input.files?.[0];
     if (!file) return;
     const verdict = explorer.verify(new Uint8Array(await file.arrayBuffer()));
+    query.value = "";
     at("answer").hidden = false;
     at("answer").replaceChildren(...card(verdict));
     input.value = "";
