@@ -1,11 +1,12 @@
-//! Ctrl-C. The first one ends a run with a summary, once that listens for it. Any other ends the program at once, after tidying up.
+//! Ctrl-C. The first one ends a run with a summary, once that listens for it. Any other, and SIGTERM, ends the program at once,
+//! after tidying up.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::Context;
 use quorate_console::failure::Failure;
-use signal_hook::consts::SIGINT;
+use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::low_level::emulate_default_handler;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
@@ -29,27 +30,31 @@ pub(crate) fn listen_for_ctrl_c() -> anyhow::Result<Signal> {
     Ok(ctrl_c)
 }
 
-/// Does work that has processes and temporary directories. A Ctrl-C that it does not listen for, or a second one, drops it, and so those,
-/// and then ends the program as that signal does. Work that computes without a pause cannot be dropped, and is ended all the same.
+/// Does work that has processes and temporary directories. SIGTERM, a Ctrl-C that it does not listen for, or a second one, drops it, and
+/// so those, and then ends the program as that signal does. Work that computes without a pause cannot be dropped, and is ended all the same.
 pub(crate) async fn tidily(work: Run) -> Result<(), Failure> {
+    let mut terminate = signal(SignalKind::terminate()).context("cannot watch for SIGTERM")?;
     let mut ctrl_c = listen()?;
     let (tell, told) = oneshot::channel();
     let watch = tokio::spawn(async move {
-        if final_ctrl_c(&mut ctrl_c).await.is_some() {
-            let _ = tell.send(());
-            sleep(GRACE).await;
-            // It ends the program in any case: by abort, if the signal does not.
-            let _ = emulate_default_handler(SIGINT);
-        }
+        let last = tokio::select! {
+            Some(()) = final_ctrl_c(&mut ctrl_c) => SIGINT,
+            Some(()) = terminate.recv() => SIGTERM,
+            else => return,
+        };
+        let _ = tell.send(last);
+        sleep(GRACE).await;
+        // It ends the program in any case: by abort, if the signal does not.
+        let _ = emulate_default_handler(last);
     });
     // Removing files may take longer than the grace.
-    let unheard = async { told.await.inspect(|()| watch.abort()) };
-    tokio::select! {
+    let unheard = async { told.await.inspect(|_| watch.abort()) };
+    let last = tokio::select! {
         biased;
-        Ok(()) = unheard => {}
+        Ok(last) = unheard => last,
         done = work => return done,
-    }
-    Ok(emulate_default_handler(SIGINT).context("cannot end by SIGINT")?)
+    };
+    Ok(emulate_default_handler(last).context("cannot end by the signal")?)
 }
 
 /// Waits for a Ctrl-C that the command does not take care of.

@@ -384,8 +384,12 @@ async fn a_second_ctrl_c_ends_a_devnet_whose_checks_wait() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ctrl_c_during_a_key_ceremony_leaves_no_files() {
-    for command in [&["devnet"][..], &["bench", "bank"]] {
+async fn a_signal_during_a_key_ceremony_leaves_no_files() {
+    for (command, signal) in [
+        (&["devnet"][..], Signal::SIGINT),
+        (&["bench", "bank"], Signal::SIGINT),
+        (&["devnet"], Signal::SIGTERM),
+    ] {
         let folder = TempDir::new().unwrap();
         let mut process = quorate(command);
         process.env("TMPDIR", folder.path()).stderr(Stdio::piped());
@@ -395,10 +399,10 @@ async fn ctrl_c_during_a_key_ceremony_leaves_no_files() {
         let has_begun = async || made().any(|network| network.path().join(log).exists());
         until("the key ceremony", String::new, has_begun).await;
         let own = Pid::from_raw(process.id().try_into().unwrap());
-        kill(own, Signal::SIGINT).unwrap();
+        kill(own, signal).unwrap();
         let output = process.wait_with_output().unwrap();
         let (ended, told) = (output.status, String::from_utf8_lossy(&output.stderr));
-        assert_eq!(ended.signal(), Some(Signal::SIGINT as i32), "{command:?}");
+        assert_eq!(ended.signal(), Some(signal as i32), "{command:?}");
         assert_eq!(
             told.contains("--keep leaves"),
             command == ["devnet"],
