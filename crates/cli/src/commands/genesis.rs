@@ -9,9 +9,9 @@ use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::transcript::read_verified;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::genesis::{agreed, bound};
-use quorate_console::output;
 use quorate_console::pin::Pin;
 use quorate_console::time::date_of;
+use quorate_console::{output, tell};
 use quorate_crypto::{GroupKey, KeysError, ThresholdPublic};
 use quorate_dkg::{ChainPlan, VerifiedTranscript};
 use quorate_files::genesis_file;
@@ -371,12 +371,23 @@ pub(crate) fn plan(args: &ChainArgs) -> anyhow::Result<ChainPlan> {
     })
 }
 
-/// Requires that a chain can begin so, and that nothing goes to keys that nobody has.
+/// Requires that a chain can begin so, and that nothing goes to keys that nobody has. Warns if nobody can pay on it.
 pub(crate) fn require_sound(genesis: &Genesis) -> anyhow::Result<()> {
     genesis.validate()?;
     check_keys(genesis)?;
     check_owners(genesis)?;
-    check_market(genesis)
+    check_market(genesis)?;
+    // Shards of a network can get it from each other.
+    let is_alone = genesis.execution == Execution::Ledger && genesis.shard == ShardId(0);
+    let has_fees = genesis.transfer_fee > 0 || genesis.account_fee > 0;
+    let mut assets = genesis.allocations.iter().map(|first| first.asset);
+    if is_alone && has_fees && !assets.any(|asset| asset == genesis.fee_asset) {
+        tell!(
+            "warning: fees are due in asset {}, which nobody gets: nobody could ever pay them. Give an --allocation of it, or another --fee-asset",
+            genesis.fee_asset
+        );
+    }
+    Ok(())
 }
 
 /// Requires that a market, if the chain runs one, can begin with its settings.

@@ -172,6 +172,22 @@ fn a_genesis_is_built_from_public_keys() {
 }
 
 #[test]
+fn fees_in_an_asset_that_nobody_has_are_warned_of() {
+    let desk = Desk::new();
+    write_group(&desk, &DEVNET);
+    let owner = text(&DEVNET["allocations"][0]["owner"]);
+    for asset in [0, 7] {
+        let more =
+            format!("--asset 0:6 --asset 7:6 --transfer-fee 2 --allocation {owner}:{asset}:9");
+        let mut new = arguments(&DEVNET, &format!("{asset}.json"));
+        new.extend(more.split(' ').map(str::to_owned));
+        let made = run(&desk, &new);
+        assert_eq!(made.code, Some(0), "{}", made.err);
+        assert_eq!(made.err.contains("nobody could ever pay"), asset == 7);
+    }
+}
+
+#[test]
 fn rounds_of_randomness_are_shown_with_a_date_and_slips_in_them_refused() {
     let desk = Desk::new();
     write_group(&desk, &DEVNET);
