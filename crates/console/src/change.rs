@@ -30,8 +30,8 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// How long an honest validator may tell of one committee and prove another, at a turn.
 const TURNING: Duration = Duration::from_secs(2);
 
-/// How far ahead of the clock a member's last word may be numbered, in milliseconds: a year.
-const AHEAD_MAX: u64 = 365 * 86_400_000;
+/// How far ahead of the clock a member's last word may be numbered, in milliseconds.
+const AHEAD_MAX: u64 = 60_000;
 
 /// How far the change is, by the endpoint's word. None where the committee does not change by itself: the chain lives under the first
 /// rules, or the endpoint's program is as old as they are.
@@ -141,12 +141,15 @@ pub async fn name(
     }
 }
 
-/// The number of a member's next word. An endpoint must not talk it into one after which none can come.
+/// The number of a member's next word. An endpoint must not talk it into one that outranks what it says later.
 fn sequence_after(known: Option<u64>, now: u64) -> Result<u64, Failure> {
     let next = known.map_or(0, |known| known.saturating_add(1));
-    if next.saturating_sub(now) > AHEAD_MAX {
+    let ahead = next.saturating_sub(now);
+    if ahead > AHEAD_MAX {
         let error = anyhow!(
-            "nothing is signed: the endpoint says that this member's last word is more than a year ahead of this clock"
+            "nothing is signed: the endpoint says that this member's last word is {} s ahead of this clock. Set the clock, or ask your \
+             own validator",
+            ahead / 1_000
         );
         return Err(Failure::new(Kind::Endpoint, error));
     }

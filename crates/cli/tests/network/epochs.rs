@@ -1,7 +1,5 @@
 //! A running chain goes from one committee to the next, as operators do it: a resharing by files, and `quorate epoch`.
 
-use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
 use std::process::Stdio;
 
 use nix::sys::signal::{Signal, kill};
@@ -13,6 +11,7 @@ use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 
 use crate::committee::{Committee, ended, finished, quorate, until};
 use crate::feeder::Feeder;
+use crate::forger::forger;
 use crate::handover::{CHEAP, newcomer, reshare, run, seat, seats};
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
@@ -204,28 +203,9 @@ fn name_in_vain(committee: &Committee, newcomer: &Peer) {
 /// `epoch next` seats nobody whom the endpoint passes off as a member.
 fn name_at_a_liar(committee: &Committee, newcomer: &Peer) {
     let genesis = genesis_file::read(&committee.path("genesis.json")).unwrap();
-    let (member, stranger) = (genesis.members[3].identity.0, newcomer.identity.0);
-    let (liar, honest) = (
-        TcpListener::bind("127.0.0.1:0").unwrap(),
-        committee.listen(0).public,
-    );
-    let url = format!("http://{}", liar.local_addr().unwrap());
-    std::thread::spawn(move || {
-        let (mut client, mut server) = (
-            liar.accept().unwrap().0,
-            TcpStream::connect(honest).unwrap(),
-        );
-        let (mut from, mut to) = (client.try_clone().unwrap(), server.try_clone().unwrap());
-        std::thread::spawn(move || std::io::copy(&mut from, &mut to));
-        let mut buffer = vec![0; 1 << 16];
-        while let Ok(length @ 1..) = server.read(&mut buffer) {
-            let answer = &mut buffer[..length];
-            while let Some(at) = answer.windows(member.len()).position(|it| it == member) {
-                answer[at..at + member.len()].copy_from_slice(&stranger);
-            }
-            let _ = client.write_all(answer);
-        }
-    });
+    let [member, stranger] =
+        [genesis.members[3].identity, newcomer.identity].map(|it| it.0.to_vec());
+    let url = forger(committee.listen(0).public, member, stranger);
     let refused = quorate(&[
         "epoch",
         "next",

@@ -18,6 +18,7 @@ mod doctor;
 mod epochs;
 mod ethereum;
 mod feeder;
+mod forger;
 mod fork;
 mod handover;
 mod invented;

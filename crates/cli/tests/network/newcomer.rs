@@ -2,9 +2,15 @@
 
 use std::net::TcpListener;
 
+use quorate_console::change::progress;
+use quorate_console::client::Client;
+use quorate_files::config::Config;
 use quorate_node::net::free_address;
+use quorate_types::{Encode, Epoch};
 
 use crate::committee::{Committee, finished, quorate, until};
+use crate::forger::forger;
+use crate::handover::identity;
 
 /// The newcomer takes the place of the last validator of `own`, with that chain's genesis file.
 fn configure(own: &Committee, enrol_at: &str, public: &TcpListener) {
@@ -76,4 +82,38 @@ async fn another_chain_a_wrong_listener_and_a_taken_port_are_named() {
         let story = || own.log(3);
         until(warning, story, async || story().lines().any(is_it)).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_newcomer_enrols_for_no_epoch_but_the_next() {
+    let mut own = Committee::lay_out();
+    own.run(0);
+    let answers = async || own.head(0).await.is_some();
+    until("an answer", || own.log(0), answers).await;
+    configure(
+        &own,
+        &own.public(0),
+        &TcpListener::bind("127.0.0.1:0").unwrap(),
+    );
+    let mut config = Config::read(&own.config(3)).unwrap();
+
+    // One validator alone stands still, and so do its answers.
+    let client = Client::connect(&own.public(0)).await.unwrap();
+    let real = progress(&client).await.unwrap().unwrap();
+    let mut forged = real.clone();
+    forged.epoch = Epoch(7);
+    forged.sitting[3].identity = identity(&config.identity_keystore);
+    config.enrol_at = Some(forger(
+        own.listen(0).public,
+        real.to_bytes(),
+        forged.to_bytes(),
+    ));
+    std::fs::write(own.config(3), config.to_toml()).unwrap();
+
+    own.run_with(3, &["--stand-by", "--lost-disk"]);
+    let story = || own.log(3);
+    let refusal = "another epoch than it proves";
+    until(refusal, story, async || story().contains(refusal)).await;
+    let keys = std::fs::read_dir(config.data_dir.join("keys"));
+    assert_eq!(keys.into_iter().flatten().count(), 0);
 }

@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use super::addresses::{address_of, remember};
 use super::dealings::{Pieces, Source, beacon, share_of};
 use super::error::NodeError;
-use super::seats::{Applicant, kept};
+use super::seats::{Applicant, is_plausible, kept};
 use super::shared::Shared;
 use super::term;
 use crate::carrier::{Draws, Remote, founded, word_for};
@@ -165,6 +165,9 @@ impl Founder {
         let own = self.identity.public();
         let keys = self.kept.encryption_keys(seats.epoch);
         if let Some(after) = enrolled.owed(&own, &keys, height) {
+            if !is_plausible(after) {
+                return Err("the beacon's validator tells of an enrolment that is a year ahead of this clock".into());
+            }
             let applicant = Applicant {
                 chain: self.chain,
                 identity: &self.identity,

@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 use super::addresses::{address_of, remember, remember_enrolled};
 use super::dealings::ANSWER_TIMEOUT;
 use super::error::NodeError;
-use super::seats::{Applicant, kept};
+use super::seats::{Applicant, is_plausible, kept};
 use super::standing_by::StandingBy;
 use super::term;
 use crate::carrier::{Remote, reach};
@@ -189,7 +189,8 @@ impl<'a> Newcomer<'a> {
         if !sits && !progress.is_expected(&own) {
             return Ok((None, self.waits_for()));
         }
-        Ok((None, self.enrol(&progress, sits).await?.into()))
+        let proved = term.map_or(self.genesis.epoch, |term| term.committee.epoch());
+        Ok((None, self.enrol(&progress, proved, sits).await?.into()))
     }
 
     /// What must happen before somebody may enrol who neither sits nor is expected.
@@ -203,8 +204,13 @@ impl<'a> Newcomer<'a> {
         )
     }
 
-    /// Enrols if that is due, and says how it stands.
-    async fn enrol(&mut self, progress: &Progress, sits: bool) -> Result<&'static str, String> {
+    /// Enrols if that is due, and says how it stands. The committee of epoch `proved` sits, or has sat.
+    async fn enrol(
+        &mut self,
+        progress: &Progress,
+        proved: Epoch,
+        sits: bool,
+    ) -> Result<&'static str, String> {
         let own = self.identity.public();
         if sits && !self.is_lost {
             // Its own turn has come, and the certificate that ends the old term has not.
@@ -242,6 +248,13 @@ impl<'a> Newcomer<'a> {
                     "the key that this validator enrolled with is lost: it enrols again in at most 100 heights"
                 }
             });
+        }
+        // What is signed here would bind the validator when it has long been given honest endpoints.
+        if proved.0.checked_add(1) != Some(progress.epoch.0) {
+            return Err("it tells of another epoch than it proves".into());
+        }
+        if known.is_some_and(|known| !is_plausible(known.sequence)) {
+            return Err("it tells of an enrolment that is a year ahead of this clock".into());
         }
         let on_its_way = |sent: Height| progress.height.0 < sent.0.saturating_add(AGAIN_AFTER);
         if !self.sent.is_some_and(on_its_way) {

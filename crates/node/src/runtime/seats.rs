@@ -163,6 +163,12 @@ impl Applicant<'_> {
     }
 }
 
+/// Whether a number that somebody tells of can be that of an enrolment here. After the greatest one no other could come.
+pub(super) fn is_plausible(sequence: u64) -> bool {
+    const YEAR: u64 = 365 * 86_400_000;
+    sequence < sequence_after(0).saturating_add(YEAR)
+}
+
 /// The number of a word: the time in milliseconds, unless the one before has a greater one.
 pub(super) fn sequence_after(known: u64) -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
