@@ -321,7 +321,17 @@ async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
     }
     committee.require_no_evidence().await;
 
+    // As a lying member may give them with a share. The next start has them from its own state.
+    let addresses = Config::read(&committee.config(3))
+        .unwrap()
+        .data_dir
+        .join("addresses");
+    let known = || std::fs::read_to_string(&addresses).unwrap();
+    let real = known();
+    std::fs::write(&addresses, real.replace("127.0.0.1", "nowhere.invalid")).unwrap();
+    assert_ne!(known(), real);
     change_passphrase(&mut committee);
+    until("the real addresses", known, async || known() == real).await;
 
     // The configurations name shares that are no more.
     for index in ALL {

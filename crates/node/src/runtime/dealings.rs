@@ -102,11 +102,15 @@ pub(super) async fn find(
 /// Whether somebody's ceremony is the one that made a committee's shares, or a later one. Else it is behind, and tells nothing.
 fn is_past(pieces: &Pieces, committee: &Committee) -> bool {
     ceremony(pieces).is_some_and(|(ceremony, _)| {
-        let shares = || committee.members().iter().map(|member| &member.share_key);
-        let made = ceremony.made.as_ref();
-        ceremony.epoch > committee.epoch()
-            || made.is_some_and(|made| shares().eq(&made.keys.shares))
+        ceremony.epoch > committee.epoch() || has_made(&ceremony, committee)
     })
+}
+
+/// Whether a committee's shares are from this ceremony.
+pub(super) fn has_made(ceremony: &Ceremony, committee: &Committee) -> bool {
+    let shares = committee.members().iter().map(|member| &member.share_key);
+    let made = ceremony.made.as_ref();
+    made.is_some_and(|made| shares.eq(&made.keys.shares))
 }
 
 pub(super) type Pieces = PagedMap<u32, Arc<[u8]>>;
