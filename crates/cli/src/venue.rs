@@ -129,6 +129,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         wanted: watched.wanted.clone(),
         under_way: BTreeMap::new(),
         token: None,
+        refusals: 0,
         losses: losses.subscribe(),
     };
     tasks.spawn(courier.run());

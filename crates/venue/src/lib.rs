@@ -35,4 +35,4 @@ pub use record::{Batched, Record};
 pub use refusal::{Refusal, Why};
 pub use state::{Contradiction, State};
 pub use trade::{At, End, Party, Trade};
-pub use venue::{BookChange, Closed, Effects, Manner, Placed, Venue};
+pub use venue::{BookChange, Closed, Effects, Manner, Placed, Venue, ends_a_batch};

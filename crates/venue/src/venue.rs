@@ -17,6 +17,7 @@ use crate::refusal::Why;
 use crate::state::State;
 use crate::trade::{At, Trade};
 
+pub use batches::ends_a_batch;
 pub use orders::{Manner, Placed};
 
 /// A venue.

@@ -224,17 +224,22 @@ impl Connection {
             return Err(Refusal::BadLogin);
         }
         let house = &self.house;
-        if !house.watched.add(account) {
-            return Err(Refusal::Full(
+        let watch = || match house.watched.add(account) {
+            true => Ok(()),
+            false => Err(Refusal::Full(
                 "the venue has as many clients as it can serve",
-            ));
-        }
+            )),
+        };
+        watch()?;
+        house.watched.wanted.notify_one();
         let end = Instant::now() + LOGIN;
         let owner = loop {
             let (reply, answer) = oneshot::channel();
             let sent = house.desk.send(Input::Owner(account, reply)).await;
             let owner = answer.await.map_err(|_| Refusal::NotReady)?;
             sent.map_err(|_| Refusal::NotReady)?;
+            // Another connection's login may have given it up meanwhile.
+            watch()?;
             match owner {
                 Ok(key) => break key,
                 Err(_) if Instant::now() < end => sleep(LOOK).await,

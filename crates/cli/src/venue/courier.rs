@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::OptionFuture;
 use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::Failure;
 use quorate_console::trust::{Trust, unverified};
@@ -14,14 +15,15 @@ use quorate_rpc::settlement::v1::{SubscribeEventsRequest, SubscribeEventsRespons
 use quorate_rpc::submit::v1::BatchSubmitTransactionsRequest;
 use quorate_rpc::submit::v1::submit_result::Result as Verdict;
 use quorate_rpc::types::v1::market_event::Event;
+use quorate_rpc::{ErrorReason, reason_of};
 use quorate_settlement::SignedOperation;
 use quorate_types::{Encode, Hash32, Losses, Outcome, TransactionId};
-use quorate_venue::At;
+use quorate_venue::{At, ends_a_batch};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval};
 use tonic::Streaming;
-use tracing::debug;
+use tracing::{debug, warn};
 
 use super::desk::Input;
 use super::endpoints::{Endpoints, STALL, whole};
@@ -44,6 +46,8 @@ pub(super) struct Courier {
     pub(super) under_way: BTreeMap<Hash32, Instant>,
     /// Where events go on.
     pub(super) token: Option<bytes::Bytes>,
+    /// How many endpoints have had no subscription left, since events were last followed or done without.
+    pub(super) refusals: usize,
     /// The market's losses, as far as they are proved.
     pub(super) losses: watch::Receiver<Losses>,
 }
@@ -59,6 +63,7 @@ impl Courier {
     async fn serve(&mut self) -> Result<(), Failure> {
         let client = self.endpoints.client().await?;
         let mut events = whole(self.follow(&client)).await?;
+        let mut followed = Instant::now();
         let mut poll = interval(POLL);
         // Questions are many and take a while: batches do not wait for them.
         let (mut asked, mut open) = (JoinSet::new(), BTreeSet::new());
@@ -69,13 +74,13 @@ impl Courier {
                 batches = self.batches.recv() => match batches {
                     Some(batches) => {
                         let ids: Vec<Hash32> = batches.iter().map(|batch| batch.operation.id()).collect();
-                        wanted.extend(ids.iter().map(|id| (*id, Instant::now())));
                         whole(self.hand_in(&client, &ids, batches)).await?;
+                        wanted.extend(ids.iter().map(|id| (*id, Instant::now())));
                         Vec::new()
                     }
                     None => return Ok(()),
                 },
-                answer = events.message() => {
+                Some(answer) = OptionFuture::from(events.as_mut().map(Streaming::message)) => {
                     let answer = answer.map_err(|status| client.refused(&status))?;
                     self.hear(answer.ok_or_else(|| client.incomplete("next event"))?)
                 }
@@ -88,6 +93,9 @@ impl Courier {
                 _ = poll.tick() => {
                     // Orders expire, and what nobody has heard of is handed in again.
                     let _ = self.desk.send(Input::Tick).await;
+                    if events.is_none() && followed.elapsed() >= STALL {
+                        (events, followed) = (whole(self.follow(&client)).await?, Instant::now());
+                    }
                     let now = Instant::now();
                     wanted.retain(|_, when| now - *when < STALL / 3);
                     self.under_way.retain(|id, _| wanted.contains_key(id));
@@ -105,24 +113,35 @@ impl Courier {
     }
 
     /// Events from where they ended, or from now on if that is refused, as it is after a loss or with a liar's token:
-    /// batches are asked for by themselves.
+    /// batches are asked for by themselves. So it also goes without, while others have all subscriptions of all endpoints.
     async fn follow(
         &mut self,
         client: &Client,
-    ) -> Result<Streaming<SubscribeEventsResponse>, Failure> {
+    ) -> Result<Option<Streaming<SubscribeEventsResponse>>, Failure> {
         let mut service = SettlementServiceClient::new(client.channel());
         if let Some(token) = self.token.clone() {
             let start = Some(Start::ResumeToken(token));
             let answer = service.subscribe_events(SubscribeEventsRequest { start });
             match answer.await {
-                Ok(answer) => return Ok(answer.into_inner()),
+                Ok(answer) => return Ok(Some(answer.into_inner())),
                 Err(status) => debug!(reason = status.message(), "events begin anew"),
             }
         }
         let answer = service.subscribe_events(SubscribeEventsRequest { start: None });
-        let answer = answer.await.map_err(|status| client.refused(&status))?;
-        self.token = None;
-        Ok(answer.into_inner())
+        let events = match answer.await {
+            Ok(answer) => Some(answer.into_inner()),
+            Err(status) if reason_of(&status) == Some(ErrorReason::TooManyStreams) => {
+                self.refusals += 1;
+                if self.refusals < self.endpoints.count() {
+                    return Err(client.refused(&status));
+                }
+                warn!("no endpoint has a subscription left: trades are reported a second later");
+                None
+            }
+            Err(status) => return Err(client.refused(&status)),
+        };
+        (self.token, self.refusals) = (None, 0);
+        Ok(events)
     }
 
     /// Takes note of events. Gives the batches that have ended.
@@ -185,12 +204,10 @@ impl Courier {
         id: Hash32,
         outcome: Result<Option<(At, Outcome)>, Failure>,
     ) -> Result<(), Failure> {
-        // A member of a lost committee may go on showing what never happened.
-        let counts = |(at, _): &(At, _)| {
-            self.losses
-                .borrow()
-                .void_above(at.epoch, at.height)
-                .is_none()
+        // A member of a lost committee may go on showing what never happened, and a liar the refusal of a copy that it has spoilt.
+        let counts = |(at, outcome): &(At, Outcome)| {
+            let losses = self.losses.borrow();
+            ends_a_batch(outcome) && losses.void_above(at.epoch, at.height).is_none()
         };
         let outcome = outcome.map(|known| known.filter(counts));
         self.endpoints
@@ -245,7 +262,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_validator_that_shows_void_receipts_is_left() {
+    async fn a_validator_whose_receipts_are_void_or_end_nothing_is_left() {
         let (epoch, last) = (Epoch(2), Height(10));
         let (desk, mut inputs) = mpsc::channel(2);
         let (chain, shard) = (ChainId([1; 32]), ShardId(1));
@@ -258,11 +275,16 @@ mod tests {
             wanted: Arc::default(),
             under_way: BTreeMap::new(),
             token: None,
+            refusals: 0,
             losses: watch::channel(Losses::from_iter([Loss { epoch, last }])).1,
         };
-        for (epoch, counts) in [(epoch, true), (Epoch(1), false)] {
+        for (epoch, code, counts) in [
+            (epoch, RejectCode::NoPrice, true),
+            (Epoch(1), RejectCode::NoPrice, false),
+            (epoch, RejectCode::BadSignature, false),
+        ] {
             tokio::time::advance(STALL).await;
-            let (height, code) = (last.next(), RejectCode::NoPrice);
+            let height = last.next();
             let receipt = (At { epoch, height }, Outcome::Rejected { code });
             let taken = courier.take(Hash32::ZERO, Ok(Some(receipt))).await;
             assert_eq!([taken.is_ok(), inputs.try_recv().is_ok()], [counts; 2]);

@@ -124,7 +124,7 @@ impl Desk {
                 let _ = reply.send(self.owner(account));
             }
             Input::Unwatch(account) => {
-                if !self.venue.state().is_client(&account) {
+                if !self.venue.state().is_client(&account) && self.owner(account).is_err() {
                     self.watched.remove(&account);
                 }
             }

@@ -56,6 +56,10 @@ impl Endpoints {
         Err(Failure::new(Kind::Endpoint, error))
     }
 
+    pub(super) const fn count(&self) -> usize {
+        self.all.len()
+    }
+
     fn name(&self) -> &str {
         &self.all[self.failed % self.all.len()]
     }

@@ -57,10 +57,15 @@ impl Lookout {
         let mut highest = At { epoch, height };
         loop {
             match self.look(highest).await {
-                Ok(view) => {
-                    highest = view.at;
+                Ok((view, time_ms)) => {
+                    // Its age now: a validator can be quick with its certificate, and slow with the entries.
+                    let age = Duration::from_millis(unix_millis().saturating_sub(time_ms));
+                    let is_newer = std::mem::replace(&mut highest, view.at) < view.at;
                     if self.desk.send(Input::View(Box::new(view))).await.is_err() {
                         return;
+                    }
+                    if let Err(failure) = note(&mut self.endpoints, is_newer, age) {
+                        self.endpoints.give_up(&failure).await;
                     }
                 }
                 Err(failure) => self.endpoints.give_up(&failure).await,
@@ -69,7 +74,8 @@ impl Lookout {
         }
     }
 
-    async fn look(&mut self, highest: At) -> Result<View, Failure> {
+    /// The newest view, and the time of its height.
+    async fn look(&mut self, highest: At) -> Result<(View, u64), Failure> {
         let client = self.endpoints.client().await?;
         let certificate = whole(client.certificate(None)).await?;
         let header = self.trust.verify(Some(&certificate))?;
@@ -81,18 +87,17 @@ impl Lookout {
             let error = anyhow!("{} is at {at}, behind {highest}", client.endpoint());
             return Err(Failure::new(Kind::Endpoint, error));
         }
-        let age = Duration::from_millis(unix_millis().saturating_sub(header.header().timestamp_ms));
-        note(&mut self.endpoints, at > highest, age)?;
         let losses = whole(self.losses(&client, at.epoch)).await?;
         let keys = whole(self.keys(&client)).await?;
-        let read = |key| whole(read(&client, &header, key));
+        let read = |key| read(&client, &header, key);
         let entries = stream::iter(keys).map(read).buffer_unordered(AT_ONCE);
-        let entries: Vec<_> = entries.try_collect().await?;
-        Ok(View {
+        let entries: Vec<_> = whole(entries.try_collect()).await?;
+        let view = View {
             at,
             losses,
             entries: entries.into_iter().flatten().collect(),
-        })
+        };
+        Ok((view, header.header().timestamp_ms))
     }
 
     /// The losses up to an epoch: they change with the committee alone.
@@ -151,7 +156,8 @@ impl Lookout {
 fn note(endpoints: &mut Endpoints, is_newer: bool, age: Duration) -> Result<(), Failure> {
     if is_newer && age > PATIENCE {
         let age = age.as_secs();
-        let what = format!("recent height (it is {age} s behind, or this machine's clock ahead)");
+        let what =
+            format!("recent height (it is {age} s behind or slow, or this machine's clock ahead)");
         return endpoints.note(false, &what);
     }
     endpoints.note(is_newer, "newer height")

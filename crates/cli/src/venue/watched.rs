@@ -22,14 +22,13 @@ impl Watched {
         }
     }
 
-    /// Has an account looked up. False if there are too many.
+    /// Has an account in the next view. False if there are too many.
     pub(super) fn add(&self, account: AccountId) -> bool {
         let mut accounts = self.lock();
         if !accounts.contains(&account) && accounts.len() >= ACCOUNTS_MAX {
             return false;
         }
         accounts.insert(account);
-        self.wanted.notify_one();
         true
     }
 

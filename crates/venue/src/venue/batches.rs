@@ -234,6 +234,16 @@ impl Venue {
     }
 }
 
+/// Whether a batch is over that came to this.
+#[must_use]
+pub const fn ends_a_batch(outcome: &Outcome) -> bool {
+    match outcome {
+        Outcome::Market { .. } => true,
+        Outcome::Rejected { code } => uses_up_numbers(*code),
+        Outcome::Applied { .. } => false,
+    }
+}
+
 /// Whether a batch that was rejected with this code has used up its numbers, so that it is over. An id does not cover the venue's
 /// signature: a lying validator can order a copy with a false one.
 const fn uses_up_numbers(code: RejectCode) -> bool {
