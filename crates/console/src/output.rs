@@ -1,9 +1,9 @@
 //! Facts on standard output: JSON for programs, aligned text for people.
 
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf, absolute};
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use quorate_files::keystore::Keystore;
 use serde::Serialize;
 
@@ -45,6 +45,34 @@ pub fn write(path: &Path, content: &[u8]) -> Result<(), Failure> {
     std::fs::write(path, content)
         .with_context(|| format!("cannot write {}", path.display()))
         .or_fail(Kind::File)
+}
+
+/// Fails before long work if [`write()`] is sure to refuse one of these files after it.
+pub fn require_room<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<(), Failure> {
+    for path in paths {
+        Keystore::require_none(path).or_fail(Kind::File)?;
+        let folder = path.parent().filter(|it| !it.as_os_str().is_empty());
+        let why = match folder {
+            _ if path.is_dir() => "it is a directory",
+            Some(folder) if !folder.is_dir() => "there is no such directory",
+            _ => continue,
+        };
+        let error = anyhow!("cannot write {}: {why}", path.display());
+        return Err(Failure::new(Kind::File, error));
+    }
+    Ok(())
+}
+
+/// Fails if a picture would be written over the file that it is of.
+pub fn require_apart(file: Option<&Path>, picture: Option<&Path>) -> Result<(), Failure> {
+    let place = |path: &Path| path.canonicalize().or_else(|_| absolute(path)).ok();
+    match file.and_then(place).zip(picture.and_then(place)) {
+        Some((file, picture)) if file == picture => {
+            let error = anyhow!("--svg would write over {}", file.display());
+            Err(Failure::new(Kind::Usage, error))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Lines of `name  value`, the values aligned.

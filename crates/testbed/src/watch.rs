@@ -3,6 +3,8 @@
 use std::pin::pin;
 use std::time::Duration;
 
+use anyhow::anyhow;
+use quorate_console::failure::{Failure, Kind};
 use quorate_console::notes::Notes;
 use quorate_console::output::grouped;
 use quorate_console::tell;
@@ -133,8 +135,12 @@ impl Progress {
         self.last = Some(seen);
     }
 
-    /// Waits until all validators have ordered `transactions`, as long as they order any within `most`; says whether they have.
-    pub(crate) async fn drained(&self, transactions: u64, most: Duration) -> bool {
+    /// Waits until all validators have ordered `transactions`, as long as they order any within `most`.
+    pub(crate) async fn require_ordered(
+        &self,
+        transactions: u64,
+        most: Duration,
+    ) -> Result<(), Failure> {
         let mut end = Instant::now() + most;
         let mut seen = 0.0;
         #[expect(clippy::cast_precision_loss, reason = "far below 2^52")]
@@ -145,7 +151,7 @@ impl Progress {
                 .iter()
                 .filter(|scrape| scrape.sum(TRANSACTIONS) >= wanted);
             if done.count() == self.members.len() {
-                return true;
+                return Ok(());
             }
             let ordered: f64 = scrapes.iter().map(|scrape| scrape.sum(TRANSACTIONS)).sum();
             if ordered > seen {
@@ -153,7 +159,10 @@ impl Progress {
             }
             tokio::time::sleep(POLL).await;
         }
-        false
+        let accepted = grouped(transactions);
+        let error =
+            anyhow!("{accepted} transactions were accepted, and not all of them were ordered");
+        Err(Failure::new(Kind::NothingCommitted, error))
     }
 }
 

@@ -60,6 +60,9 @@ struct Report {
 }
 
 pub(super) async fn run(args: &BenchBankArgs, json: bool) -> Result<(), Failure> {
+    let mut config = Config::default();
+    // The audit asks for every receipt.
+    config.pruning.receipt_heights = 0;
     let plan = Plan {
         rules: RulesNumber::NEWEST,
         validators: args.validators,
@@ -67,7 +70,7 @@ pub(super) async fn run(args: &BenchBankArgs, json: bool) -> Result<(), Failure>
         execution: Execution::Ledger,
         accounts: args.clients.saturating_mul(args.validators),
         transfer_fee: TRANSFER_FEE,
-        config: Config::default(),
+        config,
         market: None,
         rounds: None,
     };

@@ -144,13 +144,15 @@ impl Bench {
         tell!("window of {} s, flood: {flood}", self.seconds.as_secs());
         // What was begun before is over, and the flood is under way.
         tokio::time::sleep(self.seconds / 5).await;
+        let done = || flooder.map(Flooder::done).unwrap_or_default();
+        let before = done();
         let measured = self.gauge.measure(&self.load, self.seconds).await?;
+        let after = done();
         let mut resident_mib_max: f64 = 0.0;
         for member in &self.members {
             let resident = resident_mib(member).or_fail(Kind::ValidatorEnded)?;
             resident_mib_max = resident_mib_max.max(resident);
         }
-        let done = flooder.map(Flooder::done).unwrap_or_default();
         self.windows.push(Window {
             flood,
             certified_tps: measured.certified_tps,
@@ -158,9 +160,9 @@ impl Bench {
             rounds_per_second: measured.rounds_per_second,
             refused: measured.refused,
             resident_mib_max,
-            streamed_mib: done.streamed_mib,
-            answered: done.answered,
-            turned_away: done.turned_away,
+            streamed_mib: after.streamed_mib - before.streamed_mib,
+            answered: after.answered - before.answered,
+            turned_away: after.turned_away - before.turned_away,
         });
         Ok(())
     }

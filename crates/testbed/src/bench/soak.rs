@@ -6,11 +6,11 @@ mod sample;
 use std::time::Duration;
 
 use anyhow::anyhow;
-use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::client::Client;
+use quorate_console::failure::{Failure, Kind};
 use quorate_console::notes::Notes;
 use quorate_console::output::{self, grouped};
 use quorate_files::config::{Config, Pruning};
-use quorate_files::{Audience, Existing, write_file};
 use quorate_load::{Load, Opaque, Source, Tally};
 use quorate_types::{Execution, RulesNumber};
 use serde::Serialize;
@@ -19,9 +19,10 @@ use tokio::time::{Instant, MissedTickBehavior};
 use super::args::BenchSoakArgs;
 use super::flood::flooder::Flooder;
 use super::network::lay_out;
+use crate::check::accounts::{require_accepted, require_executed};
 use crate::check::{self, by_genesis};
 use crate::interrupt::listen_for_ctrl_c;
-use crate::layout::{Network, Plan};
+use crate::layout::{LOAD_LANE, Network, Plan};
 use crate::process::Committee;
 use crate::watch::Progress;
 use sample::{MIB, Sample, per_hour, sample};
@@ -75,6 +76,7 @@ struct Report {
 const MISSED_IN_A_ROW_MAX: u32 = 10;
 
 pub(super) async fn run(args: &BenchSoakArgs, json: bool) -> Result<(), Failure> {
+    output::require_room(&args.svg)?;
     let plan = Plan {
         rules: RulesNumber::NEWEST,
         validators: args.validators,
@@ -111,14 +113,7 @@ pub(super) async fn run(args: &BenchSoakArgs, json: bool) -> Result<(), Failure>
     committee.stop().await;
     let report = ran?;
     if let Some(path) = &args.svg {
-        let picture = plot::svg(&report.samples);
-        write_file(
-            path,
-            picture.as_bytes(),
-            Audience::Everybody,
-            Existing::Replace,
-        )
-        .or_fail(Kind::File)?;
+        output::write(path, plot::svg(&report.samples).as_bytes())?;
     }
     output::print(json, &report, text)?;
     Ok(())
@@ -182,11 +177,18 @@ async fn attend(
     notes.end();
     let members = &committee.members()[..honest];
     let progress = Progress::new(members);
-    progress.drained(tally.accepted, PATIENCE).await;
+    require_accepted(&tally)?;
+    progress.require_ordered(tally.accepted, PATIENCE).await?;
     let certificates_verified = if args.opaque {
         check::run_opaque(network, members).await?
     } else {
         let trust = by_genesis(network)?;
+        let client = Client::connect(&members[0].public).await?;
+        let accepted = (LOAD_LANE, tally.accepted);
+        Box::pin(require_executed(
+            network, &client, &trust, accepted, PATIENCE,
+        ))
+        .await?;
         let checked = Box::pin(check::run(network, members, &trust, true)).await?;
         checked.certificates_verified
     };

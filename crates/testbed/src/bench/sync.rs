@@ -175,12 +175,19 @@ async fn wait_for(
     notes: &Notes,
 ) -> Result<(), Failure> {
     let others = committee.members().len() - 1;
+    let (mut seen, mut since) = (0, Instant::now());
     loop {
         (0..others).try_for_each(|position| committee.require_running(position))?;
         let reached = certified(member).await?;
         notes.progress(&format!("height {reached} of {height}"));
         if reached >= height {
             return Ok(());
+        }
+        if reached > seen {
+            (seen, since) = (reached, Instant::now());
+        } else if since.elapsed() > PATIENCE {
+            let error = anyhow!("the others stay at height {reached}");
+            return Err(Failure::new(Kind::NothingCommitted, error));
         }
         tokio::time::sleep(SLOW_POLL).await;
     }

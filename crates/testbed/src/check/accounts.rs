@@ -10,6 +10,7 @@ use quorate_console::failure::{Failure, Kind};
 use quorate_console::output::grouped;
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
+use quorate_load::Tally;
 use quorate_rpc::ledger::v1::GetAccountResponse;
 use quorate_types::{Account, AccountId, Height};
 use serde::Serialize;
@@ -86,6 +87,18 @@ pub(super) async fn prove_accounts(
         sums.fees += used * network.genesis.transfer_fee;
     }
     Ok(sums)
+}
+
+/// Demands that validators have accepted some of a load, if any of it has reached them.
+pub(crate) fn require_accepted(tally: &Tally) -> Result<(), Failure> {
+    if tally.accepted > 0 || tally.refused() + tally.failed == 0 {
+        return Ok(());
+    }
+    let (failed, refused) = (tally.failed, &tally.refused);
+    let error = anyhow!(
+        "nothing of a load was accepted: {failed} without an answer, and refused {refused:?}"
+    );
+    Err(Failure::new(Kind::NothingCommitted, error))
 }
 
 /// Demands that the `accepted` transfers of a load's lane were executed, by the sequence numbers that its accounts prove. A count of what

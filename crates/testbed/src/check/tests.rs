@@ -7,7 +7,7 @@ use quorate_types::{
     ValidatorIndex,
 };
 
-use super::accounts::Sums;
+use super::accounts::{Sums, require_accepted};
 use super::*;
 
 /// A committee of one, and what it trusts.
@@ -142,4 +142,15 @@ fn money_from_nowhere_is_noticed() {
         Some("3".into())
     );
     assert_eq!(refused(&sums, 11), Some(Kind::Disagreement));
+}
+
+#[test]
+fn a_load_that_is_refused_whole_is_noticed() {
+    let mut tally = quorate_load::Tally::default();
+    require_accepted(&tally).unwrap();
+    tally.refused.insert("TRANSACTION_REJECTED", 3);
+    let failure = require_accepted(&tally).unwrap_err();
+    assert!(failure.to_string().contains("REJECTED"), "{failure}");
+    tally.accepted = 1;
+    require_accepted(&tally).unwrap();
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use quorate_console::client::Client;
-use quorate_console::failure::{Failure, Kind};
+use quorate_console::failure::Failure;
 use quorate_console::output::{self, grouped};
 use quorate_console::tell;
 use quorate_crypto::IdentitySecret;
@@ -18,7 +18,7 @@ use super::directory::Directory;
 use super::hints::{self, LANES, commands};
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
-use crate::check::accounts::require_executed;
+use crate::check::accounts::{require_accepted, require_executed};
 use crate::check::{self, Checked, by_genesis};
 use crate::interrupt::listen_for_ctrl_c;
 use crate::layout::{LOAD_LANE, Network};
@@ -131,14 +131,10 @@ async fn attend(
     let seconds = start.elapsed().as_secs_f64();
     let tally = load.stop().await;
     progress.note("load ended; waiting for what was accepted, then checking");
-    let drained = progress.drained(tally.accepted, DRAIN).await;
+    let ordered = progress.require_ordered(tally.accepted, DRAIN).await;
     progress.end();
     committee.require_all_running()?;
-    if !drained {
-        let accepted = grouped(tally.accepted);
-        let error = anyhow!("{accepted} transfers were accepted, and not all of them were ordered");
-        return Err(Failure::new(Kind::NothingCommitted, error));
-    }
+    require_accepted(&tally).and(ordered)?;
     let trust = by_genesis(network)?;
     let client = Client::connect(&committee.members()[0].public).await?;
     let executed = require_executed(network, &client, &trust, (LOAD_LANE, tally.accepted), DRAIN);

@@ -20,7 +20,8 @@ impl Directory {
                 .with_context(|| format!("cannot make {}", path.display()))
                 .map_err(|error| Failure::new(Kind::File, error))?;
             let path = path.canonicalize().unwrap_or_else(|_| path.clone());
-            if path.join("genesis.json").exists() || path.join("shard-1").exists() {
+            let signs = ["genesis.json", "network.json", "shard-1"];
+            if signs.iter().any(|name| path.join(name).exists()) {
                 let error = anyhow!(
                     "{} holds a network already: choose an empty directory, or start its validators with \
                      `quorate run --config`",

@@ -35,6 +35,8 @@ pub(super) struct Epochs {
     since: Instant,
     /// How many epochs have turned.
     pub(super) turned: u32,
+    /// The epoch of the newest record that a [look](Epochs::look) has found.
+    pub(super) newest: Option<u64>,
 }
 
 #[derive(Clone, Copy)]
@@ -60,6 +62,7 @@ impl Epochs {
             step: Step::Change,
             since: Instant::now(),
             turned: 0,
+            newest: None,
         }
     }
 
@@ -102,11 +105,23 @@ impl Epochs {
         Ok(told)
     }
 
-    /// Whether the beacon has certified a height, and has issued so many records if any are asked for.
-    pub(super) async fn have_come(&self, asked: Option<u64>) -> bool {
-        let asked = asked.unwrap_or(0);
-        let state = self.ask().await;
-        state.is_ok_and(|(_, state)| state.record.record().epoch.0 >= asked)
+    /// Whether committees may be going over to what operators have changed.
+    pub(super) async fn is_turning(&self) -> bool {
+        let rests = |(_, state): (_, BeaconState)| state.told.phase() == TurnPhase::Resting;
+        match self.step {
+            Step::Change => false,
+            Step::Draw => !self.ask().await.is_ok_and(rests),
+            Step::Record(_) => true,
+        }
+    }
+
+    /// Asks for the beacon's newest record. Whether that is news.
+    pub(super) async fn look(&mut self) -> bool {
+        let state = self.ask().await.ok();
+        let epoch = state.map(|(_, state)| state.record.record().epoch.0);
+        let is_news = epoch > self.newest;
+        self.newest = self.newest.max(epoch);
+        is_news
     }
 
     async fn ask(&self) -> Result<(Client, BeaconState), Failure> {

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::anyhow;
+use futures_util::FutureExt;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
@@ -62,6 +63,8 @@ struct Report {
 
 pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
     let directory = Directory::new(args.data_dir.as_ref(), args.keep)?;
+    output::require_room(args.svg.iter().chain(&args.log))?;
+    output::require_apart(args.log.as_deref(), args.svg.as_deref())?;
     let cast = Cast::new(args.seed);
     let span = span(args);
     let plan = Plan {
@@ -151,11 +154,9 @@ async fn attend(
     let mut ctrl_c = listen_for_ctrl_c()?;
     let (start, notes) = (Instant::now(), Notes::new());
     let length = Duration::from_millis(span.length_ms);
-    while start.elapsed() < length {
-        tokio::select! {
-            step = driver.step() => step?,
-            _ = ctrl_c.recv() => break,
-        }
+    // A step that is cut short would leave operations without proof.
+    while start.elapsed() < length && ctrl_c.recv().now_or_never().is_none() {
+        driver.step().await?;
         committee.require_all_running()?;
         notes.progress(&driver.progress(start.elapsed()));
     }

@@ -1,6 +1,7 @@
 //! `quorate devnet --shards`: several committees and a beacon in one network, whose validators carry between them, and load of three
 //! kinds.
 
+mod course;
 mod summary;
 
 use std::collections::BTreeMap;
@@ -16,12 +17,11 @@ use quorate_console::shards::Shards;
 use quorate_console::shell;
 use quorate_console::tell;
 use quorate_console::trust::Trust;
-use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_crypto::IdentitySecret;
 use quorate_load::{Load, Tally};
 use quorate_node::random;
-use quorate_types::{Epoch, ShardId};
-use tokio::time::{Instant, MissedTickBehavior};
+use quorate_types::ShardId;
+use tokio::time::Instant;
 
 use super::args::DevnetArgs;
 use super::directory::Directory;
@@ -29,17 +29,16 @@ use super::epochs::Epochs;
 use super::hints::{self, LANES, commands};
 use super::loss::Loss;
 use super::market::visits::Visits;
-use super::settling::Settling;
 use super::swaps::Swaps;
 use super::turns::{Turns, to_who_stays};
 use crate::ceremony::{DEVNET_KEYS, KeyFacts};
 use crate::check;
-use crate::check::accounts::require_executed;
-use crate::interrupt::listen_for_ctrl_c;
+use crate::check::accounts::{require_accepted, require_executed};
 use crate::layout::shards::{Pace, ShardedNetwork};
 use crate::layout::{LOAD_LANE, Network, SEND_LANE};
 use crate::process::Committee;
 use crate::watch::{DRAIN, Progress, announcing, telling};
+use course::Course;
 use summary::{BeaconSummary, ShardSummary, Summary};
 
 /// How long the end waits until everything between shards has arrived and is acknowledged.
@@ -48,11 +47,6 @@ const QUIET: Duration = Duration::from_secs(180);
 const POLL: Duration = Duration::from_millis(200);
 
 pub(super) async fn run(args: DevnetArgs, json: bool) -> Result<(), Failure> {
-    if u64::from(args.turns()) > EXPIRY_AHEAD_MAX {
-        // Atomic transactions are looked at when all is over, and must not be forgotten before.
-        let error = anyhow!("with several shards, at most {EXPIRY_AHEAD_MAX} turns");
-        return Err(Failure::new(Kind::Usage, error));
-    }
     if args.shards < 2 {
         let error = anyhow!(
             "--markets, --epochs, --epoch-length and --lose need at least two shards: --shards 2. Or lose a market: --market --venue --lose 1"
@@ -168,7 +162,7 @@ async fn attend(
     network: ShardedNetwork,
     shards: &Shards,
     committees: &mut [Committee],
-    mut turns: Vec<Turns>,
+    turns: Vec<Turns>,
 ) -> Result<Summary, Failure> {
     let ShardedNetwork {
         shards: networks,
@@ -186,13 +180,7 @@ async fn attend(
         loads.push((within, between));
     }
     let mut visits = Visits::start(&networks, &markets, args).await?;
-    // A draw may come before operators have changed the register: then committees turn once more.
-    let expiry = match args.turns() {
-        // Epochs go on meanwhile, however many it takes.
-        0 => Epoch(EXPIRY_AHEAD_MAX),
-        turns => Epoch(EXPIRY_AHEAD_MAX.min(u64::from(turns) + 2)),
-    };
-    let mut swaps = Swaps::new(&networks, &markets, expiry).await?;
+    let mut swaps = Swaps::new(&networks, &markets, shards, args.lose.is_some()).await?;
     let members = networks.iter().zip(committees.iter());
     let progress = members.map(|(network, committee)| {
         let whose = format!("shard {} ", network.genesis.shard);
@@ -201,7 +189,7 @@ async fn attend(
     let mut progress: Vec<Progress> = progress.collect();
     let endpoint = beacon.validators[0].public_url();
     let mut epochs = Epochs::new(shards.network.clone(), endpoint.clone(), operators);
-    let mut lost = args.lose.and_then(|lost| {
+    let lost = args.lose.and_then(|lost| {
         let position = usize::from(lost) - 1;
         let network = networks.get(position)?;
         let loss = Loss::new(network, shards.network.clone(), endpoint.clone());
@@ -213,29 +201,24 @@ async fn attend(
     });
     let endpoints: BTreeMap<ShardId, Vec<String>> = endpoints.collect();
     {
-        let mut ctrl_c = listen_for_ctrl_c()?;
         let swapping = async {
             match args.load {
                 0 => std::future::pending().await,
                 _ => swaps.run().await,
             }
         };
-        let watching = watch(
-            args,
-            start,
+        let course = Course {
             committees,
-            &mut progress,
-            (&mut epochs, lost.as_mut()),
-            &mut turns,
-            &endpoints,
-        );
+            progress: &mut progress,
+            epochs: &mut epochs,
+            turns,
+            lost,
+        };
         tokio::select! {
             failure = swapping => return Err(failure),
-            watched = watching => watched?,
-            _ = ctrl_c.recv() => {}
+            ran = course.run(args, start, &endpoints) => ran?,
         }
     }
-    lost.map_or(Ok(()), |(_, loss)| loss.require_whole())?;
     let seconds = start.elapsed().as_secs_f64();
     let mut tallies = Vec::new();
     for (within, between) in loads {
@@ -244,17 +227,14 @@ async fn attend(
     visits.stop().await;
     progress[0].note("load ended; waiting until nothing is between the shards, then checking");
     for ((network, committee), tallies) in networks.iter().zip(committees.iter()).zip(&tallies) {
+        require_accepted(&tallies.0).and(require_accepted(&tallies.1))?;
         // What a lost committee had accepted may be gone with it.
         if args.lose.map(u32::from) != Some(network.genesis.shard.0) {
             let executed = require_all_executed(network, committee, tallies);
             telling("counting the transfers that were executed", executed).await?;
         }
     }
-    let atomic = telling(
-        "waiting for atomic transactions",
-        swaps.check(shards, QUIET, args.lose.is_some()),
-    )
-    .await?;
+    let atomic = telling("waiting for atomic transactions", swaps.check(QUIET)).await?;
     telling(
         "waiting for what is between the shards",
         until_quiet(&endpoints),
@@ -329,61 +309,6 @@ async fn require_all_executed(
 /// A shard's key, as the network's beacon vouches for it.
 fn by_beacon(network: &Network) -> Result<Trust, Failure> {
     Trust::from_genesis(&network.genesis, "the network's beacon".into())
-}
-
-/// Shows progress and lets epochs turn, until the time is over or for ever.
-async fn watch(
-    args: &DevnetArgs,
-    start: Instant,
-    committees: &mut [Committee],
-    progress: &mut [Progress],
-    (epochs, mut lost): (&mut Epochs, Option<&mut (usize, Loss)>),
-    turns: &mut [Turns],
-    endpoints: &BTreeMap<ShardId, Vec<String>>,
-) -> Result<(), Failure> {
-    let mut second = tokio::time::interval(Duration::from_secs(1));
-    second.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut halted = false;
-    let mut settling = Settling::default();
-    loop {
-        if epochs.turned < args.turns() {
-            let turning = format!("epoch {}: committees hand over", epochs.turned + 1);
-            let step = Box::pin(epochs.step(committees, turns));
-            for told in telling(&turning, step).await? {
-                progress[0].keep(&told);
-            }
-        }
-        if let Some((position, loss)) = &mut lost {
-            let told = loss.step(&mut committees[*position]).await?;
-            told.iter().for_each(|told| progress[0].keep(told));
-        }
-        let is_whole = lost.as_ref().is_none_or(|(_, loss)| loss.is_over());
-        if epochs.turned == args.turns()
-            && is_whole
-            && epochs.have_come(args.epochs).await
-            && !std::mem::replace(&mut halted, true)
-            && let Some(beacon) = committees.last()
-        {
-            beacon.halt()?;
-            progress[0].keep("the beacon is held still from here on, or it would draw committees again and again; it anchors nothing either");
-        }
-        second.tick().await;
-        committees
-            .iter_mut()
-            .try_for_each(Committee::require_all_running)?;
-        for (committee, progress) in committees.iter().zip(&mut *progress) {
-            progress.follow(committee.members());
-            progress.show(start.elapsed()).await;
-        }
-        if halted {
-            let firsts = endpoints.values().filter_map(|all| all.first());
-            settling.look(firsts).await;
-        }
-        // All turns that were asked for, however long they take.
-        if args.is_over(start.elapsed()) && settling.is_over()? {
-            return Ok(());
-        }
-    }
 }
 
 /// Waits until everything that was said has been consumed and acknowledged.

@@ -11,6 +11,7 @@ use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::shards::Shards;
 use quorate_console::transaction::sign;
+use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_crossing::{
     AtomicId, AtomicStatus, AtomicTransaction, CreditLeg, DebitLeg, Outcome, Participant,
     SignedAtomic,
@@ -29,10 +30,14 @@ use crate::watch::AT_ONCE;
 const LANE: u16 = 2;
 /// How often one is submitted.
 const EVERY: Duration = Duration::from_millis(250);
+/// How often to look which epochs the shards are in.
+const LOOK: Duration = Duration::from_secs(3);
 /// How often to ask again what became of one.
 const POLL: Duration = Duration::from_millis(100);
 /// One in so many cannot be covered.
 const HOPELESS: u64 = 4;
+/// After so many that count begins anew: more than there are shards, and a prime, so that none of them gets hopeless ones alone.
+const PERIOD: u64 = 17;
 /// One in so many is for a trade, where there is a market.
 const DELIVERY: usize = 3;
 
@@ -42,6 +47,9 @@ struct Swap {
     /// The two shards; the second one decides.
     shards: (ShardId, ShardId),
     hopeless: bool,
+    expiry: Epoch,
+    /// Whether it was committed, once both shards have proved its end.
+    committed: Option<bool>,
 }
 
 /// What became of all.
@@ -58,7 +66,10 @@ pub(crate) struct Swaps<'a> {
     networks: &'a [Network],
     clients: Vec<Client>,
     floors: Vec<Floor<'a>>,
-    /// The last epoch of the deciders in which a transaction may be decided.
+    shards: &'a Shards,
+    /// Where a shard is lost for a while, some may expire.
+    may_expire: bool,
+    /// The last epoch of the deciders in which the next transaction may be decided.
     expiry: Epoch,
     /// Next number in [`LANE`], by shard and account.
     numbers: BTreeMap<(usize, usize), u64>,
@@ -71,7 +82,8 @@ impl<'a> Swaps<'a> {
     pub(crate) async fn new(
         networks: &'a [Network],
         markets: &'a [Network],
-        expiry: Epoch,
+        shards: &'a Shards,
+        may_expire: bool,
     ) -> Result<Self, Failure> {
         let mut clients = Vec::new();
         for network in networks {
@@ -85,7 +97,9 @@ impl<'a> Swaps<'a> {
             networks,
             clients,
             floors,
-            expiry,
+            shards,
+            may_expire,
+            expiry: Epoch(EXPIRY_AHEAD_MAX),
             numbers: BTreeMap::new(),
             swaps: Vec::new(),
             in_doubt: None,
@@ -96,12 +110,45 @@ impl<'a> Swaps<'a> {
     pub(crate) async fn run(&mut self) -> Failure {
         let mut ticks = interval(EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut looked = Instant::now();
         loop {
             ticks.tick().await;
+            if looked.elapsed() > LOOK {
+                if let Err(failure) = self.follow_epochs().await {
+                    return failure;
+                }
+                looked = Instant::now();
+            }
             if let Err(failure) = self.submit().await {
                 return failure;
             }
         }
+    }
+
+    /// Takes a later expiry when half of its epochs are over, and judges those of an earlier one before shards forget them. Whoever does
+    /// not answer, as at a turn, is asked the next time.
+    async fn follow_epochs(&mut self) -> Result<(), Failure> {
+        // A shard that was lost stays behind.
+        let (mut lowest, mut highest) = (u64::MAX, 0);
+        for (_, client) in self.all() {
+            let Some(epoch) = client.info().await.ok().and_then(|info| info.epoch) else {
+                return Ok(());
+            };
+            (lowest, highest) = (lowest.min(epoch), highest.max(epoch));
+        }
+        if highest + EXPIRY_AHEAD_MAX / 2 > self.expiry.0 {
+            self.expiry = Epoch(lowest + EXPIRY_AHEAD_MAX);
+        }
+        for place in 0..self.swaps.len() {
+            let swap = &self.swaps[place];
+            if swap.committed.is_none() && swap.expiry < self.expiry {
+                let Ok(ends) = self.until_decided(swap, Instant::now()).await else {
+                    break;
+                };
+                self.swaps[place].committed = Some(self.judge(swap, ends)?);
+            }
+        }
+        Ok(())
     }
 
     /// Submits the next one to the shard that votes on it; the other one decides.
@@ -112,7 +159,7 @@ impl<'a> Swaps<'a> {
         let payer = count % one.accounts.len();
         let owner = &*one.accounts[payer];
         let nonce = u64::try_from(count).unwrap_or(u64::MAX);
-        let hopeless = nonce % HOPELESS == HOPELESS - 1;
+        let hopeless = nonce % PERIOD % HOPELESS == HOPELESS - 1;
         let atomic = if count.is_multiple_of(DELIVERY) && !self.floors.is_empty() {
             let place = count / DELIVERY % self.floors.len();
             let floor = &mut self.floors[place];
@@ -149,6 +196,8 @@ impl<'a> Swaps<'a> {
             id: atomic.id(),
             shards: (one.genesis.shard, atomic.transaction.decider),
             hopeless,
+            expiry: self.expiry,
+            committed: None,
         });
         *number += 1;
         self.in_doubt = Some((voter, request.clone()));
@@ -171,13 +220,7 @@ impl<'a> Swaps<'a> {
     }
 
     /// Waits until each is decided on both its shards, and checks what they prove of it: all legs or none.
-    /// Where a shard was lost for a while, some may have expired.
-    pub(crate) async fn check(
-        &self,
-        shards: &Shards,
-        most: Duration,
-        may_expire: bool,
-    ) -> Result<Outcomes, Failure> {
+    pub(crate) async fn check(&self, most: Duration) -> Result<Outcomes, Failure> {
         let end = Instant::now() + most;
         timeout_at(end, self.end_doubt())
             .await
@@ -186,22 +229,14 @@ impl<'a> Swaps<'a> {
         let mut outcomes = Outcomes::default();
         let mut delivered: BTreeMap<ShardId, usize> = BTreeMap::new();
         let asked = self.swaps.iter().map(async |swap| {
-            let outcomes = self.until_decided(shards, swap, end).await?;
-            Ok::<_, Failure>((swap, outcomes))
+            let committed = match swap.committed {
+                Some(committed) => committed,
+                None => self.judge(swap, self.until_decided(swap, end).await?)?,
+            };
+            Ok::<_, Failure>((swap, committed))
         });
         let mut decided = stream::iter(asked).buffered(AT_ONCE);
-        while let Some((swap, (voter, decider))) = decided.try_next().await? {
-            let committed = voter == Outcome::Commit;
-            let is_expected = committed != swap.hopeless || (may_expire && !committed);
-            if voter != decider || !is_expected {
-                let error = anyhow!(
-                    "atomic transaction {} is {voter:?} on shard {} and {decider:?} on shard {}",
-                    swap.id.0,
-                    swap.shards.0,
-                    swap.shards.1
-                );
-                return Err(Failure::new(Kind::Unbalanced, error));
-            }
+        while let Some((swap, committed)) = decided.try_next().await? {
             if committed {
                 outcomes.committed += 1;
                 *delivered.entry(swap.shards.1).or_insert(0) += 1;
@@ -209,11 +244,18 @@ impl<'a> Swaps<'a> {
                 outcomes.aborted += 1;
             }
         }
+        let mut covered = self.swaps.iter().filter(|swap| !swap.hopeless);
+        if let Some(swap) = covered.find(|swap| !delivered.contains_key(&swap.shards.1)) {
+            let decider = swap.shards.1;
+            let error =
+                anyhow!("shard {decider} has committed no atomic transaction that it decides");
+            return Err(Failure::new(Kind::NothingCommitted, error));
+        }
         for floor in &self.floors {
             let shard = floor.network.genesis.shard;
             let paid = delivered.get(&shard).copied().unwrap_or(0);
             outcomes.deliveries += paid;
-            let lots = floor.lots(shards.key(shard)?, floor.network.account(0));
+            let lots = floor.lots(self.shards.key(shard)?, floor.network.account(0));
             let lots = lots.await?;
             if usize::try_from(lots) != Ok(paid) {
                 let error = anyhow!(
@@ -225,16 +267,31 @@ impl<'a> Swaps<'a> {
         Ok(outcomes)
     }
 
+    /// Whether a transaction is committed. Fails unless it has ended as it must, on both shards.
+    fn judge(&self, swap: &Swap, (voter, decider): (Outcome, Outcome)) -> Result<bool, Failure> {
+        let committed = voter == Outcome::Commit;
+        let is_expected = committed != swap.hopeless || (self.may_expire && !committed);
+        if voter == decider && is_expected {
+            return Ok(committed);
+        }
+        let error = anyhow!(
+            "atomic transaction {} is {voter:?} on shard {} and {decider:?} on shard {}",
+            swap.id.0,
+            swap.shards.0,
+            swap.shards.1
+        );
+        Err(Failure::new(Kind::Unbalanced, error))
+    }
+
     /// How a transaction has ended on the shard that votes, and on the one that decides.
     async fn until_decided(
         &self,
-        shards: &Shards,
         swap: &Swap,
         end: Instant,
     ) -> Result<(Outcome, Outcome), Failure> {
         loop {
-            let voter = self.status(shards, swap.shards.0, swap).await?;
-            let decider = self.status(shards, swap.shards.1, swap).await?;
+            let voter = self.status(swap.shards.0, swap).await?;
+            let decider = self.status(swap.shards.1, swap).await?;
             if let Some(over) = outcome(voter.as_ref()).zip(outcome(decider.as_ref())) {
                 return Ok(over);
             }
@@ -252,21 +309,19 @@ impl<'a> Swaps<'a> {
     }
 
     /// What a shard proves of a transaction.
-    async fn status(
-        &self,
-        shards: &Shards,
-        shard: ShardId,
-        swap: &Swap,
-    ) -> Result<Option<AtomicStatus>, Failure> {
-        let clients = self.networks.iter().zip(&self.clients);
-        let floors = self
-            .floors
-            .iter()
-            .map(|floor| (floor.network, &floor.client));
-        let mut all = clients.chain(floors);
-        let found = all.find(|(network, _)| network.genesis.shard == shard);
+    async fn status(&self, shard: ShardId, swap: &Swap) -> Result<Option<AtomicStatus>, Failure> {
+        let found = self
+            .all()
+            .find(|(network, _)| network.genesis.shard == shard);
         let (_, client) = found.context("the shard is there")?;
-        atomic::status(client, shards.key(shard)?, swap.shards.1, swap.id).await
+        atomic::status(client, self.shards.key(shard)?, swap.shards.1, swap.id).await
+    }
+
+    /// Shards of payments and markets, each with a validator.
+    fn all(&self) -> impl Iterator<Item = (&Network, &Client)> {
+        let floors = self.floors.iter();
+        let floors = floors.map(|floor| (floor.network, &floor.client));
+        self.networks.iter().zip(&self.clients).chain(floors)
     }
 }
 

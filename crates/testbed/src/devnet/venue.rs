@@ -13,18 +13,19 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use quorate_console::client::Client;
-use quorate_console::failure::{Failure, Kind};
+use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
 use quorate_console::output;
 use quorate_console::tell;
 use quorate_console::trust::Trust;
 use quorate_crypto::IdentitySecret;
 use quorate_node::random;
+use quorate_node::time::unix_millis;
 use quorate_settlement::synthetic::{QUOTE, Span};
 use quorate_types::{AccountId, Execution, RulesNumber, ShardId};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, interval};
+use tokio::time::{Instant, interval, timeout_at};
 
 use super::args::DevnetArgs;
 use super::chain::Chain;
@@ -50,6 +51,8 @@ const SECONDS: u64 = 40;
 const ORACLE: Duration = Duration::from_millis(500);
 /// How long trades may take to end once nobody trades any more.
 const DRAIN: Duration = Duration::from_secs(60);
+/// So many milliseconds after it was killed the venue must have traded again.
+const BACK_MS: u64 = 20_000;
 
 pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
     if args.lose.is_some_and(|shard| shard != 1) {
@@ -176,7 +179,7 @@ async fn attend(
     let began = Instant::now();
     if let Some(outage) = &mut outage {
         tokio::select! {
-            over = Box::pin(outage.go_through(committee, heard, &notes)) => over?,
+            over = Box::pin(outage.go_through(committee, heard.clone(), &notes)) => over?,
             never = exchange.offer_prices(&clients, &trust, ORACLE) => match never? {},
             never = house.watch() => match never? {},
             _ = ctrl_c.recv() => {
@@ -186,7 +189,7 @@ async fn attend(
         }
     }
     let (start, length) = (Instant::now(), Duration::from_secs(seconds));
-    let (mut has_crashed, mut was_killed) = (false, false);
+    let (mut has_crashed, mut killed_ms) = (false, None);
     let mut tick = interval(ORACLE);
     while start.elapsed() < length {
         tokio::select! {
@@ -197,20 +200,31 @@ async fn attend(
         let crashes = !has_crashed && start.elapsed() >= length / 2;
         has_crashed |= crashes;
         exchange.tell_price(&clients[0], &trust, crashes).await?;
-        if !was_killed && start.elapsed() >= length / 3 {
-            was_killed = true;
+        if killed_ms.is_none() && start.elapsed() >= length / 3 {
             notes.keep("the venue is killed, and started again");
             house.kill().await?;
+            killed_ms = Some(unix_millis());
         }
         house.require_running()?;
         let passed = start.elapsed().as_secs();
         notes.progress(&format!("trading, {passed} of {seconds} s"));
     }
+    let since = killed_ms.filter(|killed| unix_millis().saturating_sub(*killed) > BACK_MS);
     notes.note("trading is over; waiting for the chain");
     let _ = stop.send(true);
     let mut done = Vec::new();
-    while let Some(trader) = trading.join_next().await {
+    let end = Instant::now() + 2 * DRAIN;
+    let late = "traders do not get through to the venue: see its log (--keep)";
+    while let Some(trader) = timeout_at(end, trading.join_next())
+        .await
+        .context(late)
+        .or_fail(Kind::NothingCommitted)?
+    {
         done.push(trader.context("a trader panicked")?);
+    }
+    if since.is_some_and(|killed| *heard.borrow() < killed) {
+        let error = anyhow!("no trade is certified that the venue has matched after it was killed");
+        return Err(Failure::new(Kind::NothingCommitted, error));
     }
     let seconds = began.elapsed().as_secs_f64();
     // What everybody was told must be what the chain has, whoever is asked.

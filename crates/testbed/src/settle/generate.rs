@@ -22,6 +22,8 @@ const LENGTH_MS: u64 = 10 * 24 * 3_600_000;
 const SAMPLES: u64 = 480;
 
 pub(super) fn run(args: &SettleGenerateArgs, json: bool) -> Result<(), Failure> {
+    output::require_room(args.svg.iter().chain([&args.out]))?;
+    output::require_apart(Some(&args.out), args.svg.as_deref())?;
     let blocks = args.operations.div_ceil(BLOCK);
     let span = Span {
         start_ms: START_MS,
@@ -58,5 +60,5 @@ pub(super) fn run(args: &SettleGenerateArgs, json: bool) -> Result<(), Failure> 
     let count = recorder.log().blocks.len();
     let summary = Summary::new(&watch, recorder.market(), count, Some(written))?;
     output::print(json, &summary, Summary::text)?;
-    Ok(())
+    recorder.market().check().or_fail(Kind::Other)
 }

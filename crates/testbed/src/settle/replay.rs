@@ -15,6 +15,8 @@ use super::watch::Watch;
 const SAMPLES: usize = 480;
 
 pub(super) fn run(args: &SettleReplayArgs, json: bool) -> Result<(), Failure> {
+    output::require_room(&args.svg)?;
+    output::require_apart(Some(&args.log), args.svg.as_deref())?;
     let name = args.log.display();
     let bytes = std::fs::read(&args.log)
         .with_context(|| format!("cannot read {name}"))
@@ -54,5 +56,5 @@ pub(super) fn run(args: &SettleReplayArgs, json: bool) -> Result<(), Failure> {
         let text = summary.text();
         format!("{text}every block led to the state that the log has for it\n")
     })?;
-    Ok(())
+    replay.market().check().or_fail(Kind::Other)
 }

@@ -52,6 +52,11 @@ pub(super) async fn run(
     patience: Duration,
     notes: &Notes,
 ) -> Result<Audited, Failure> {
+    // The last one that was killed may not listen yet.
+    let end = Instant::now() + patience;
+    while Instant::now() < end && !committee.do_all_answer().await {
+        tokio::time::sleep(POLL).await;
+    }
     let mut clients = Vec::new();
     for endpoint in &bank.endpoints {
         clients.push(Client::connect(endpoint).await?);
@@ -70,7 +75,11 @@ pub(super) async fn run(
     let (mut receipts, mut lost) = (0, 0);
     for (index, transfer) in acknowledged.iter().enumerate() {
         let client = &clients[index % clients.len()];
-        let outcome = outcome_of(client, transfer.id).await;
+        let outcome = match outcome_of(client, transfer.id).await {
+            // It may merely have been slow.
+            None => outcome_of(client, transfer.id).await,
+            known => known,
+        };
         let shown = judge(&bank.trust, outcome, transfer.id)?;
         let there = headers.known.get(&transfer.height) == Some(&transfer.header)
             && shown == Some((transfer.height, transfer.header));

@@ -7,6 +7,7 @@ use quorate_console::output::grouped;
 use quorate_console::shards::Shards;
 use quorate_console::supply::SupplyLine;
 use quorate_load::Load;
+use quorate_types::ShardId;
 use serde::Serialize;
 
 use crate::check;
@@ -21,7 +22,8 @@ const LANE: u16 = 8;
 /// Payments to markets and back, as load.
 pub(crate) struct Visits {
     loads: Vec<Load>,
-    is_loaded: bool,
+    /// The shards that visit, if there is load.
+    visitors: Vec<ShardId>,
 }
 
 /// What a market had to do with the other shards.
@@ -51,10 +53,9 @@ impl Visits {
                 }
             }
         }
-        Ok(Self {
-            loads,
-            is_loaded: args.load > 0,
-        })
+        let visitors = shards.iter().filter(|_| args.load > 0);
+        let visitors = visitors.map(|shard| shard.genesis.shard).collect();
+        Ok(Self { loads, visitors })
     }
 
     /// Ends the load, and keeps in mind that there was some.
@@ -76,17 +77,21 @@ impl Visits {
             let certificates_verified = check::run_opaque(market, committee.members()).await?;
             let client = Client::connect(&market.validators[0].public_url()).await?;
             let line = SupplyLine::fetch(&client, shard).await?.verify(shards)?;
-            let flows = line.assets.get(&ASSET).into_iter();
-            let flows = flows.flat_map(|line| line.flows.values());
+            let flows = line.assets.get(&ASSET).map(|line| &line.flows);
+            for visitor in &self.visitors {
+                let flow = flows.and_then(|flows| flows.get(visitor));
+                let (came, went) = flow.map_or((0, 0), |flow| (flow.received, flow.sent));
+                if came == 0 || went == 0 {
+                    let error = anyhow!(
+                        "{came} atoms came from shard {visitor} to the market on shard {shard}, and {went} went back: give it more time (--seconds)"
+                    );
+                    return Err(Failure::new(Kind::NothingCommitted, error));
+                }
+            }
+            let flows = flows.into_iter().flat_map(|flows| flows.values());
             let (came, went) = flows.fold((0, 0), |(came, went), flow| {
                 (came + flow.received, went + flow.sent)
             });
-            if self.is_loaded && (came == 0 || went == 0) {
-                let error = anyhow!(
-                    "{came} atoms came to the market on shard {shard}, and {went} went back: give it more time (--seconds)"
-                );
-                return Err(Failure::new(Kind::NothingCommitted, error));
-            }
             visited.push(Visited {
                 shard: shard.0,
                 chain_id: market.genesis.chain_id().to_hex(),
