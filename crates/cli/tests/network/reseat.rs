@@ -321,7 +321,7 @@ async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
     }
     committee.require_no_evidence().await;
 
-    // As a lying member may give them with a share. The next start has them from its own state.
+    // As a lying member may give them with a share. The next start corrects them by its own state, and says so.
     let addresses = Config::read(&committee.config(3))
         .unwrap()
         .data_dir
@@ -331,7 +331,9 @@ async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
     std::fs::write(&addresses, real.replace("127.0.0.1", "nowhere.invalid")).unwrap();
     assert_ne!(known(), real);
     change_passphrase(&mut committee);
-    until("the real addresses", known, async || known() == real).await;
+    let is_corrected = async || committee.log(3).contains("and are corrected");
+    until("the real addresses", known, is_corrected).await;
+    assert_eq!(known(), real);
 
     // The configurations name shares that are no more.
     for index in ALL {

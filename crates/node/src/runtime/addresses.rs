@@ -63,6 +63,23 @@ pub(super) fn remember(data_dir: &Path, seats: &[Seat]) -> Result<(), KeystoreEr
     write(data_dir, &known, &text)
 }
 
+/// As [`remember`], of those who sit, by this validator's own state. Whoever took its share from a peer had that one's word for them, and
+/// has begun its term with that.
+pub(super) fn correct(data_dir: &Path, seats: &[Seat]) {
+    let known = known(data_dir);
+    let is_false = |(identity, address): (IdentityKey, &str)| {
+        let mut seats = seats.iter();
+        seats.any(|seat| seat.identity == identity && seat.address != address)
+    };
+    match remember(data_dir, seats) {
+        Ok(()) if known.lines().filter_map(entry).any(is_false) => tracing::warn!(
+            "members' addresses were noted wrongly, and are corrected: start again, unless `peers` lists all members"
+        ),
+        Ok(()) => {}
+        Err(error) => tracing::warn!(%error, "members' addresses are not noted"),
+    }
+}
+
 /// Adds those who have enrolled and are not known yet: a newcomer may not see their ceremony while it runs.
 pub(super) fn remember_enrolled<'a>(
     data_dir: &Path,

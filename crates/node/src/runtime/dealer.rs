@@ -17,7 +17,7 @@ use quorate_types::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::addresses::{address_of, remember};
+use super::addresses::{address_of, correct, remember};
 use super::beacon::BeaconDesk;
 use super::dealings::{has_made, share_of};
 use super::drawn::named;
@@ -155,9 +155,8 @@ impl Dealer {
             let shared = &self.shared;
             let (committee, identity) = (&shared.committee, &self.identity.public());
             let newest = ceremony(&state).map(|(newest, _)| newest);
-            // Whoever took its share from a peer has that one's word for the seats.
             if let Some(own) = newest.as_ref().filter(|it| has_made(it, committee)) {
-                remember(&shared.data_dir, &own.seats)?;
+                correct(&shared.data_dir, &own.seats);
             }
             let enrolled = progress(&state).map(|it| it.enrolled).unwrap_or_default();
             let needed = Needed::new(

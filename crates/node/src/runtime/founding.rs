@@ -166,7 +166,9 @@ impl Founder {
         let keys = self.kept.encryption_keys(seats.epoch);
         if let Some(after) = enrolled.owed(&own, &keys, height) {
             if !is_plausible(after) {
-                return Err("the beacon's validator tells of an enrolment that is a year ahead of this clock".into());
+                return Ok(
+                    "this shard is lost, and a validator of the beacon tells of an enrolment that is a year ahead of this clock",
+                );
             }
             let applicant = Applicant {
                 chain: self.chain,

@@ -31,6 +31,8 @@ use crate::random::generator;
 const AGAIN_AFTER: u64 = 10;
 /// How many answers in a row may show no new height before the next validator is asked: this one may be cut off from the others.
 const STILL_MAX: u32 = 10;
+/// How many failures in a row are told of, for each validator that is asked: a liar has ever new reasons.
+const REASONS_MAX: usize = 8;
 
 /// What to see to while nobody has answered for this chain.
 const WHERE: &str = "`enrol_at`, or `shards`, must name the public listener of a member of this genesis file's chain";
@@ -50,6 +52,8 @@ pub(crate) struct Newcomer<'a> {
     is_lost: bool,
     /// How many that were asked have failed, one after the other.
     failed: usize,
+    /// What the operator was told of these failures.
+    told: Vec<String>,
     /// Whether one of them has ever answered for this chain. Until then the configuration may be wrong.
     is_confirmed: bool,
     /// The height at which the validator that is asked took an enrolment.
@@ -96,6 +100,7 @@ impl<'a> Newcomer<'a> {
             is_lost: is_lost || known.is_some() || kept.can_open(Epoch(u64::MAX)),
             kept,
             failed: 0,
+            told: Vec::new(),
             is_confirmed: false,
             sent: None,
             still: (Height(0), 0),
@@ -112,6 +117,7 @@ impl<'a> Newcomer<'a> {
         match asked.unwrap_or_else(|_| Err("nobody answers in time".into())) {
             Ok((term, story)) => {
                 self.failed = 0;
+                self.told.clear();
                 shown.tell(&story);
                 if self.still.1 >= STILL_MAX {
                     self.channels.rotate_left(1);
@@ -121,9 +127,11 @@ impl<'a> Newcomer<'a> {
             }
             Err(error) => {
                 self.failed = self.failed.saturating_add(1);
-                // Each is named once, however long all of them fail.
-                if self.failed <= self.channels.len() {
-                    let story = format!("cannot enrol at {}: {error}", self.channels[0].0);
+                let story = format!("cannot enrol at {}: {error}", self.channels[0].0);
+                // Each is named once for each reason, however long all of them fail.
+                let has_room = self.told.len() < REASONS_MAX * self.channels.len();
+                if has_room && !self.told.contains(&story) {
+                    self.told.push(story.clone());
                     if self.is_confirmed {
                         shown.tell(&story);
                     } else {
