@@ -34,13 +34,20 @@ pub struct Trust {
 impl Trust {
     /// The genesis file's key if one was given, else the key that the endpoint states.
     pub async fn establish(genesis: Option<&Path>, client: &Client) -> Result<Self, Failure> {
-        match genesis {
-            Some(path) => {
-                let genesis = genesis_file::read(path).or_fail(Kind::File)?;
-                Self::from_genesis(&genesis, format!("the genesis file {}", path.display()))
-            }
-            None => Self::from_info(&client.info().await?),
-        }
+        Ok(Self::with_genesis(genesis, client).await?.0)
+    }
+
+    /// As [`Trust::establish`], and what the file has: a pipe can be read only once.
+    pub async fn with_genesis(
+        path: Option<&Path>,
+        client: &Client,
+    ) -> Result<(Self, Option<Genesis>), Failure> {
+        let Some(path) = path else {
+            return Ok((Self::from_info(&client.info().await?)?, None));
+        };
+        let genesis = genesis_file::read(path).or_fail(Kind::File)?;
+        let source = format!("the genesis file {}", path.display());
+        Ok((Self::from_genesis(&genesis, source)?, Some(genesis)))
     }
 
     /// The key of a genesis that `source` names.

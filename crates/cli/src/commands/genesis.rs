@@ -377,17 +377,22 @@ pub(crate) fn require_sound(genesis: &Genesis) -> anyhow::Result<()> {
     check_keys(genesis)?;
     check_owners(genesis)?;
     check_market(genesis)?;
+    warn_of_fees(genesis);
+    Ok(())
+}
+
+/// Warns if nobody can pay a chain's fees.
+pub(crate) fn warn_of_fees(genesis: &Genesis) {
     // Shards of a network can get it from each other.
     let is_alone = genesis.execution == Execution::Ledger && genesis.shard == ShardId(0);
     let has_fees = genesis.transfer_fee > 0 || genesis.account_fee > 0;
     let mut assets = genesis.allocations.iter().map(|first| first.asset);
     if is_alone && has_fees && !assets.any(|asset| asset == genesis.fee_asset) {
         tell!(
-            "warning: fees are due in asset {}, which nobody gets: nobody could ever pay them. Give an --allocation of it, or another --fee-asset",
+            "warning: fees are due in asset {}, which nobody gets: nobody could ever pay them. Define the chain with an --allocation of it, or another --fee-asset",
             genesis.fee_asset
         );
     }
-    Ok(())
 }
 
 /// Requires that a market, if the chain runs one, can begin with its settings.

@@ -306,7 +306,9 @@ pub(crate) async fn carry_out(
     let mut shown = match settled.await {
         Ok(shown) => shown,
         Err(failure) if failure.kind() == Kind::Rejected => {
+            let is_decided = is_rejected_with(&failure, RejectCode::AtomicDecided);
             let failure = match order {
+                Order::Cancel { .. } if is_decided => failure,
                 Order::Atomic { expiry, .. } | Order::Cancel { expiry, .. } => {
                     with_epoch(failure, &client, *expiry).await
                 }

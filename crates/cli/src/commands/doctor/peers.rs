@@ -88,7 +88,7 @@ pub(super) async fn look(
         })
     };
     let heights = greetings().map(|greeting| greeting.hello.certified_height());
-    let newest = surely_reached(heights.collect(), committee.faults());
+    let newest = Newest::of(heights.collect(), committee.faults());
     for (peer, met) in &met {
         found.push(judge(committee, peer, met, newest));
     }
@@ -173,11 +173,23 @@ impl Visitor {
     }
 }
 
-/// The highest of the heights that peers claim which `liars` of them cannot have made up.
-fn surely_reached(mut heights: Vec<u64>, liars: u16) -> u64 {
-    heights.sort_unstable();
-    let honest = heights.into_iter().nth_back(liars.into());
-    honest.unwrap_or_default()
+/// The highest of the heights that peers claim.
+#[derive(Clone, Copy)]
+struct Newest {
+    claimed: u64,
+    /// The highest that liars cannot have made up.
+    sure: u64,
+}
+
+impl Newest {
+    fn of(mut heights: Vec<u64>, liars: u16) -> Self {
+        heights.sort_unstable();
+        let from_the_top = |place| heights.iter().copied().nth_back(place).unwrap_or_default();
+        Self {
+            claimed: from_the_top(0),
+            sure: from_the_top(liars.into()),
+        }
+    }
 }
 
 /// What it means that so many peers know another process with this identity.
@@ -201,8 +213,8 @@ fn name(committee: &Committee, identity: &IdentityKey) -> String {
     )
 }
 
-/// Judges what was met at a peer's address. `newest` is a height that an honest peer has certified.
-fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: u64) -> Finding {
+/// Judges what was met at a peer's address.
+fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: Newest) -> Finding {
     let about = format!("peer {}", name(committee, &peer.identity));
     let address = &peer.address;
     match met {
@@ -268,12 +280,17 @@ fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: u64) -> Finding 
 }
 
 /// Judges how a peer stands that is where it should be.
-fn standing(about: String, version: &str, certified: u64, newest: u64) -> Finding {
+fn standing(about: String, version: &str, certified: u64, newest: Newest) -> Finding {
     let own = env!("CARGO_PKG_VERSION");
     let at = format!("height {}, version {version}", grouped(certified));
-    let behind = newest.saturating_sub(certified);
+    let [behind, by_a_word] = [newest.sure, newest.claimed].map(|it| it.saturating_sub(certified));
     if behind > HEIGHTS_MAX {
         let says = format!("{at}: {} heights behind the others", grouped(behind));
+        Finding::warn(about, says)
+    } else if by_a_word > HEIGHTS_MAX {
+        let behind = grouped(by_a_word);
+        let says =
+            format!("{at}: {behind} heights behind, by the word of so few peers that they may lie");
         Finding::warn(about, says)
     } else if numbers(version) < numbers(own) {
         Finding::warn(
@@ -372,14 +389,15 @@ mod tests {
     #[test]
     fn an_old_program_and_who_is_behind_are_named() {
         let own = env!("CARGO_PKG_VERSION");
+        let newest = Newest::of(vec![5_000; 2], 1);
         let judged =
-            |version: &str, certified| standing("peer 1".into(), version, certified, 5_000);
+            |version: &str, certified| standing("peer 1".into(), version, certified, newest);
         assert_eq!(judged(own, 4_990).verdict, Verdict::Ok);
         for (version, certified, named) in [
             ("0.0.9", 5_000, "older than this program"),
             ("0.0.10-rc.1", 5_000, "older than this program"),
             ("1000.0.0", 5_000, "newer than this program"),
-            (own, 12, "4,988 heights behind"),
+            (own, 12, "4,988 heights behind the others"),
         ] {
             let found = judged(version, certified);
             assert_eq!(found.verdict, Verdict::Warn, "{}", found.says);
@@ -390,11 +408,19 @@ mod tests {
 
     #[test]
     fn one_liar_of_four_decides_nothing_and_forges_no_line() {
-        assert_eq!(surely_reached(vec![70, u64::MAX, 900], 1), 900);
-        assert_eq!(surely_reached(vec![u64::MAX], 1), 0);
+        assert_eq!(Newest::of(vec![70, u64::MAX, 900], 1).sure, 900);
+        assert_eq!(Newest::of(vec![u64::MAX], 1).sure, 0);
+        // It may as well be the only one that is up to date.
+        let found = standing("peer 1".into(), "0.2.0", 70, Newest::of(vec![70, 900], 1));
+        assert!(found.says.contains("830 heights behind, by the word"));
         let verdicts = [0, 1, 2].map(|peers| rival(peers, 1).map(|found| found.verdict));
         assert_eq!(verdicts, [None, Some(Verdict::Warn), Some(Verdict::Fail)]);
-        let found = standing("peer 1".into(), "0.2.0\nok    disk", 1, 1);
+        let found = standing(
+            "peer 1".into(),
+            "0.2.0\nok    disk",
+            1,
+            Newest::of(vec![], 1),
+        );
         assert_eq!(found.says.lines().count(), 1);
     }
 }

@@ -8,7 +8,6 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::output;
 use quorate_console::trust::Trust;
-use quorate_files::genesis_file;
 use quorate_ledger::duties::record::Progress;
 use quorate_types::IdentityKey;
 use serde::Serialize;
@@ -82,9 +81,7 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
     let passphrase = passphrase.or_fail(Kind::File)?;
     let identity = keys::identity(&args.identity_keystore, &passphrase).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
-    let trust = Trust::establish(args.trust.genesis.as_deref(), &client).await?;
-    let genesis = args.trust.genesis.as_deref().map(genesis_file::read);
-    let genesis = genesis.transpose().or_fail(Kind::File)?;
+    let (trust, genesis) = Trust::with_genesis(args.trust.genesis.as_deref(), &client).await?;
     let Some(before) = proved_progress(&client, &trust, genesis.as_ref()).await? else {
         let error = anyhow!(
             "this committee does not change by itself: the chain lives under rules 1 (quorate epoch seat and turn)"
