@@ -123,7 +123,10 @@ impl Courier {
             let start = Some(Start::ResumeToken(token));
             let answer = service.subscribe_events(SubscribeEventsRequest { start });
             match answer.await {
-                Ok(answer) => return Ok(Some(answer.into_inner())),
+                Ok(answer) => {
+                    self.refusals = 0;
+                    return Ok(Some(answer.into_inner()));
+                }
                 Err(status) => debug!(reason = status.message(), "events begin anew"),
             }
         }

@@ -4,12 +4,14 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, Stdio};
 
+use futures_util::future::join_all;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_console::client::Client;
+use quorate_console::client::{Client, DEADLINE};
 use quorate_rpc::settlement::v1::SubscribeEventsRequest;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use serde_json::Value;
+use tokio::time::timeout;
 
 use crate::committee::{Committee, finished, quorate, telling};
 use crate::invented::certificates;
@@ -69,29 +71,29 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
 #[tokio::test(flavor = "multi_thread")]
 async fn a_venue_settles_while_others_have_all_subscriptions() {
     let directory = tempfile::tempdir().unwrap();
-    let devnet = ["devnet", "--market", "--venue", "--seconds", "3"];
+    let devnet = ["devnet", "--market", "--venue", "--seconds", "12"];
     let more = ["--data-dir", directory.path().to_str().unwrap()];
     let devnet = telling(
         &[&devnet[..], &more, &UNHURRIED].concat(),
         "for other terminals",
     );
+    let market = Committee::at(directory.path().to_owned());
+    // A connection takes no more calls than there are subscriptions.
+    let endpoints = [0, 0, 1, 1, 2, 2, 3, 3].map(|index| market.public(index));
+    let subscribe = async |endpoint: &String| {
+        let service = SettlementServiceClient::new(Client::connect(endpoint).await.ok()?.channel());
+        let one = async |_| {
+            service
+                .clone()
+                .subscribe_events(SubscribeEventsRequest::default())
+                .await
+        };
+        Some(join_all((0..128).map(one)).await)
+    };
     // Before it starts the venue.
     let pid = Pid::from_raw(devnet.id().try_into().unwrap());
     kill(pid, Signal::SIGSTOP).unwrap();
-    let market = Committee::at(directory.path().to_owned());
-    let mut held = Vec::new();
-    // A connection takes no more calls than there are subscriptions.
-    for index in [0, 0, 1, 1, 2, 2, 3, 3] {
-        let client = Client::connect(&market.public(index)).await;
-        let mut service = SettlementServiceClient::new(client.unwrap().channel());
-        for _ in 0..128 {
-            held.push(
-                service
-                    .subscribe_events(SubscribeEventsRequest::default())
-                    .await,
-            );
-        }
-    }
+    let _held = timeout(DEADLINE, join_all(endpoints.iter().map(subscribe))).await;
     kill(pid, Signal::SIGCONT).unwrap();
     let output = devnet.wait_with_output().unwrap();
     let error = String::from_utf8_lossy(&output.stderr);

@@ -60,5 +60,5 @@ pub(super) fn run(args: &SettleGenerateArgs, json: bool) -> Result<(), Failure> 
     let count = recorder.log().blocks.len();
     let summary = Summary::new(&watch, recorder.market(), count, Some(written))?;
     output::print(json, &summary, Summary::text)?;
-    recorder.market().check().or_fail(Kind::Other)
+    recorder.market().check().or_fail(Kind::Unbalanced)
 }

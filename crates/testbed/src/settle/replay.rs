@@ -56,5 +56,5 @@ pub(super) fn run(args: &SettleReplayArgs, json: bool) -> Result<(), Failure> {
         let text = summary.text();
         format!("{text}every block led to the state that the log has for it\n")
     })?;
-    replay.market().check().or_fail(Kind::Other)
+    replay.market().check().or_fail(Kind::Unbalanced)
 }

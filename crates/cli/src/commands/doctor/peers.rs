@@ -287,11 +287,6 @@ fn standing(about: String, version: &str, certified: u64, newest: Newest) -> Fin
     if behind > HEIGHTS_MAX {
         let says = format!("{at}: {} heights behind the others", grouped(behind));
         Finding::warn(about, says)
-    } else if by_a_word > HEIGHTS_MAX {
-        let behind = grouped(by_a_word);
-        let says =
-            format!("{at}: {behind} heights behind, by the word of so few peers that they may lie");
-        Finding::warn(about, says)
     } else if numbers(version) < numbers(own) {
         Finding::warn(
             about,
@@ -299,6 +294,11 @@ fn standing(about: String, version: &str, certified: u64, newest: Newest) -> Fin
         )
     } else if numbers(version) > numbers(own) {
         Finding::warn(about, format!("{at}, newer than this program's {own}"))
+    } else if by_a_word > HEIGHTS_MAX {
+        let behind = grouped(by_a_word);
+        let says =
+            format!("{at}: {behind} heights behind, by the word of so few peers that they may lie");
+        Finding::warn(about, says)
     } else {
         Finding::ok(about, at)
     }
@@ -411,7 +411,8 @@ mod tests {
         assert_eq!(Newest::of(vec![70, u64::MAX, 900], 1).sure, 900);
         assert_eq!(Newest::of(vec![u64::MAX], 1).sure, 0);
         // It may as well be the only one that is up to date.
-        let found = standing("peer 1".into(), "0.2.0", 70, Newest::of(vec![70, 900], 1));
+        let own = env!("CARGO_PKG_VERSION");
+        let found = standing("peer 1".into(), own, 70, Newest::of(vec![70, 900], 1));
         assert!(found.says.contains("830 heights behind, by the word"));
         let verdicts = [0, 1, 2].map(|peers| rival(peers, 1).map(|found| found.verdict));
         assert_eq!(verdicts, [None, Some(Verdict::Warn), Some(Verdict::Fail)]);
