@@ -6,7 +6,7 @@
 //! it does not come to its numbers, or has lost an account that it names.
 
 use quorate_settlement::{
-    Body, Fill, Operation, SignedOperation, Signer, fills_of, limits::FILLS_MAX,
+    Body, Event, Fill, Operation, SignedOperation, Signer, fills_of, limits::FILLS_MAX,
 };
 use quorate_types::{DomainTag, Hash32, IdentitySignature, Outcome, RejectCode, Round};
 
@@ -23,9 +23,9 @@ impl Venue {
 
     /// Learns what the chain has certified of a batch. What is no batch under way is ignored, and so is what is void.
     pub fn settle(&mut self, operation: Hash32, at: At, outcome: &Outcome) {
-        if self.state.is_void(at) {
+        let Some(verdict) = verdict(outcome).filter(|_| !self.state.is_void(at)) else {
             return;
-        }
+        };
         let batch = self.state.batches.values().find(|batch| {
             batch.operation == operation
                 || self.expired(batch).any(|form| form.operation == operation)
@@ -33,14 +33,9 @@ impl Venue {
         let Some((number, count)) = batch.map(|batch| (batch.batch, batch.trades.len())) else {
             return;
         };
-        let refused = match outcome {
-            Outcome::Market { events, .. } => {
-                let results = fills_of(events).into_iter();
-                results.map(Result::err).collect()
-            }
-            Outcome::Rejected { code } if uses_up_numbers(*code) => vec![Some(*code); count],
-            // It came too early, or in a block of junk. It is handed in again, and may be executed yet.
-            Outcome::Rejected { .. } | Outcome::Applied { .. } => return,
+        let refused = match verdict {
+            Ok(events) => fills_of(events).into_iter().map(Result::err).collect(),
+            Err(code) => vec![Some(code); count],
         };
         self.end_batch(number, operation, at, refused);
     }
@@ -236,11 +231,17 @@ impl Venue {
 
 /// Whether a batch is over that came to this.
 #[must_use]
-pub const fn ends_a_batch(outcome: &Outcome) -> bool {
+pub fn ends_a_batch(outcome: &Outcome) -> bool {
+    verdict(outcome).is_some()
+}
+
+/// What happened by a batch that is over, or why it was refused whole.
+fn verdict(outcome: &Outcome) -> Option<Result<&[Event], RejectCode>> {
     match outcome {
-        Outcome::Market { .. } => true,
-        Outcome::Rejected { code } => uses_up_numbers(*code),
-        Outcome::Applied { .. } => false,
+        Outcome::Market { events, .. } => Some(Ok(events)),
+        Outcome::Rejected { code } if uses_up_numbers(*code) => Some(Err(*code)),
+        // It came too early, or in a block of junk. It is handed in again, and may be executed yet.
+        Outcome::Rejected { .. } | Outcome::Applied { .. } => None,
     }
 }
 
