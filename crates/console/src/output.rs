@@ -48,7 +48,7 @@ pub fn write(path: &Path, content: &[u8]) -> Result<(), Failure> {
 }
 
 /// Fails before long work if [`write()`] is sure to refuse one of these files after it.
-pub fn require_room<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<(), Failure> {
+pub fn require_writable<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<(), Failure> {
     for path in paths {
         Keystore::require_none(path).or_fail(Kind::File)?;
         let folder = path.parent().filter(|it| !it.as_os_str().is_empty());

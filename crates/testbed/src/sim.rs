@@ -61,7 +61,7 @@ impl ShownFailure {
 
 /// Runs a world for each seed, and fails with the worst that happened in any.
 pub fn run(args: SimArgs, json: bool) -> Result<(), Failure> {
-    output::require_room(&args.html)?;
+    output::require_writable(&args.html)?;
     if args.ceremony {
         return run_ceremony_worlds(&args, json);
     }

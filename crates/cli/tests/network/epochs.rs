@@ -181,23 +181,28 @@ fn name_in_vain(committee: &Committee, newcomer: &Peer) {
     let two_for_two = [
         "--leave", &one, "--leave", &two, "--join", &joins, "--join", &stranger,
     ];
-    let member = "validator-0/identity.json";
+    let (member, endpoint) = ("validator-0/identity.json", committee.public(0));
     for (by, change, reason) in [
         (member, &["--leave", &one][..], "has 4 at least"),
         (member, &two_for_two, "one at a time"),
         ("newcomer/identity.json", &[], "only members say"),
     ] {
-        let refused = quorate(&["epoch", "next", "--identity-keystore", by])
-            .args(["--endpoint", &committee.public(0)])
-            .args(["--passphrase-file", "passphrase"])
-            .args(change)
-            .current_dir(committee.path(""))
-            .output()
-            .unwrap();
-        let story = String::from_utf8_lossy(&refused.stderr);
-        assert_eq!(refused.status.code(), Some(10), "{story}");
-        assert!(story.contains(reason), "{story}");
+        let more = [&["--endpoint", &endpoint], change].concat();
+        next_is_refused(committee, by, &more, (10, reason));
     }
+}
+
+/// `epoch next` by the identity in this file ends with this code, for this reason.
+fn next_is_refused(committee: &Committee, by: &str, more: &[&str], (code, reason): (i32, &str)) {
+    let refused = quorate(&["epoch", "next", "--identity-keystore", by])
+        .args(["--passphrase-file", "passphrase"])
+        .args(more)
+        .current_dir(committee.path(""))
+        .output()
+        .unwrap();
+    let story = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(code), "{story}");
+    assert!(story.contains(reason), "{story}");
 }
 
 /// `epoch next` seats nobody whom the endpoint passes off as a member.
@@ -206,25 +211,9 @@ fn name_at_a_liar(committee: &Committee, newcomer: &Peer) {
     let [member, stranger] =
         [genesis.members[3].identity, newcomer.identity].map(|it| it.0.to_vec());
     let url = forger(committee.listen(0).public, member, stranger);
-    let refused = quorate(&[
-        "epoch",
-        "next",
-        "--endpoint",
-        &url,
-        "--genesis",
-        "genesis.json",
-    ])
-    .args(["--identity-keystore", "validator-0/identity.json"])
-    .args(["--passphrase-file", "passphrase"])
-    .current_dir(committee.path(""))
-    .output()
-    .unwrap();
-    let story = String::from_utf8_lossy(&refused.stderr);
-    assert_eq!(refused.status.code(), Some(5), "{story}");
-    assert!(
-        story.contains("another committee than it proves"),
-        "{story}"
-    );
+    let more = ["--endpoint", &url, "--genesis", "genesis.json"];
+    let refusal = (5, "another committee than it proves");
+    next_is_refused(committee, "validator-0/identity.json", &more, refusal);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -76,7 +76,7 @@ struct Report {
 const MISSED_IN_A_ROW_MAX: u32 = 10;
 
 pub(super) async fn run(args: &BenchSoakArgs, json: bool) -> Result<(), Failure> {
-    output::require_room(&args.svg)?;
+    output::require_writable(&args.svg)?;
     let plan = Plan {
         rules: RulesNumber::NEWEST,
         validators: args.validators,

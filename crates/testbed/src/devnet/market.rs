@@ -63,7 +63,7 @@ struct Report {
 
 pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
     let directory = Directory::new(args.data_dir.as_ref(), args.keep)?;
-    output::require_room(args.svg.iter().chain(&args.log))?;
+    output::require_writable(args.svg.iter().chain(&args.log))?;
     output::require_apart(args.log.as_deref(), args.svg.as_deref())?;
     let cast = Cast::new(args.seed);
     let span = span(args);

@@ -1,4 +1,4 @@
-//! Atomic transactions as load: accounts of two shards pay each other, both or neither; or one pays for a trade on a market. Every
+//! Atomic transactions as load: accounts of two shards pay each other, both or neither; or one pays for a trade on a market. About every
 //! fourth cannot be covered on one side, so that there are aborts to look at.
 
 use std::collections::BTreeMap;

@@ -22,7 +22,7 @@ const LENGTH_MS: u64 = 10 * 24 * 3_600_000;
 const SAMPLES: u64 = 480;
 
 pub(super) fn run(args: &SettleGenerateArgs, json: bool) -> Result<(), Failure> {
-    output::require_room(args.svg.iter().chain([&args.out]))?;
+    output::require_writable(args.svg.iter().chain([&args.out]))?;
     output::require_apart(Some(&args.out), args.svg.as_deref())?;
     let blocks = args.operations.div_ceil(BLOCK);
     let span = Span {

@@ -15,7 +15,7 @@ use super::watch::Watch;
 const SAMPLES: usize = 480;
 
 pub(super) fn run(args: &SettleReplayArgs, json: bool) -> Result<(), Failure> {
-    output::require_room(&args.svg)?;
+    output::require_writable(&args.svg)?;
     output::require_apart(Some(&args.log), args.svg.as_deref())?;
     let name = args.log.display();
     let bytes = std::fs::read(&args.log)
