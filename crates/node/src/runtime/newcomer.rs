@@ -56,7 +56,7 @@ pub(crate) struct Newcomer<'a> {
     told: Vec<String>,
     /// Whether one of them has ever answered for this chain. Until then the configuration may be wrong.
     is_confirmed: bool,
-    /// The height at which the validator that is asked took an enrolment.
+    /// The height at which a validator took an enrolment, by its word.
     sent: Option<Height>,
     /// The height in the last answer, and how many before it had the same.
     still: (Height, u32),
@@ -264,8 +264,8 @@ impl<'a> Newcomer<'a> {
         if known.is_some_and(|known| !is_plausible(known.sequence)) {
             return Err("it tells of an enrolment that is a year ahead of this clock".into());
         }
-        let on_its_way = |sent: Height| progress.height.0 < sent.0.saturating_add(AGAIN_AFTER);
-        if !self.sent.is_some_and(on_its_way) {
+        let now = progress.height;
+        if !self.sent.is_some_and(|sent| is_on_its_way(sent, now)) {
             let applicant = Applicant {
                 chain: self.genesis.chain_id(),
                 identity: self.identity,
@@ -284,5 +284,23 @@ impl<'a> Newcomer<'a> {
             self.sent = Some(progress.height);
         }
         Ok("enrols for the next committee")
+    }
+}
+
+/// Whether an enrolment may still be ordered. One that was taken above the height that is told `now` may have gone to a liar.
+fn is_on_its_way(sent: Height, now: Height) -> bool {
+    let since = now.0.checked_sub(sent.0);
+    since.is_some_and(|since| since < AGAIN_AFTER)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{AGAIN_AFTER, Height, is_on_its_way};
+
+    #[test]
+    fn nobody_waits_for_a_height_that_a_liar_has_made_up() {
+        assert!(is_on_its_way(Height(50), Height(50)));
+        assert!(!is_on_its_way(Height(50), Height(50 + AGAIN_AFTER)));
+        assert!(!is_on_its_way(Height(1 << 40), Height(50)));
     }
 }
