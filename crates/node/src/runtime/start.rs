@@ -167,10 +167,8 @@ impl Node {
         let (data_dir, segment_bytes) = (&config.data_dir, config.pruning.segment_bytes);
         let mut opened = store::open(data_dir, disks, owner, segment_bytes, &room)?;
         let channels_to = listen::peer_channels(&config, &committee, me, &tls)?;
-        let survivors = match seat.term.as_ref().is_some_and(Term::is_refounded) {
-            true => listen::guest_channels(&config, &tls)?,
-            false => Vec::new(),
-        };
+        let guests = listen::guest_channels(&config, &tls)?;
+        let is_refounded = seat.term.as_ref().is_some_and(Term::is_refounded);
         let known_rules = how.rules.unwrap_or(RulesNumber::NEWEST);
         let founder = || Founder::new(&config, &genesis, own_secrets.duplicate(), known_rules);
         let (founder_while_joining, founder) = (founder()?, founder()?);
@@ -186,7 +184,7 @@ impl Node {
             past,
             trust: &trust,
             peers: &channels_to,
-            survivors: &survivors,
+            survivors: if is_refounded { &guests } else { &[] },
             listeners: &listeners,
             metrics: &metrics,
         };
@@ -325,7 +323,7 @@ impl Node {
         servers.extend(listen::follow_peers(peers, fetches, &shared, &stop));
         let backfill = sync::Backfill {
             shared: Arc::clone(&shared),
-            peers: sync_clients(&[channels_to, survivors].concat()),
+            peers: sync_clients(&[channels_to, guests].concat()),
         };
         let history = sync::run_history(backfill, stop.clone());
         servers.push(threads::spawn_task("history", &fatal_in, history));

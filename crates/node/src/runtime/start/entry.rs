@@ -12,7 +12,7 @@ use super::seat::Seat;
 use crate::metrics::Metrics;
 use crate::runtime::archive::{Archive, Restored};
 use crate::runtime::error::NodeError;
-use crate::runtime::founding::{Founder, look_now_and_then};
+use crate::runtime::founding::{Founder, look_now_and_then, until_replaced};
 use crate::runtime::listen::Listeners;
 use crate::runtime::store::Store;
 use crate::runtime::term::{self, Begun};
@@ -107,9 +107,17 @@ impl Entry<'_> {
         let before = restored.certified;
         if how.join || begun == Begun::Missing {
             let begins = of.filter(|_| begun == Begun::Missing);
+            // All members may be waiting like this one, and then none tells of the next committee.
+            let replaced = async {
+                match begins.filter(|term| term.is_refounded()) {
+                    Some(term) => until_replaced(config, genesis, term).await,
+                    None => std::future::pending().await,
+                }
+            };
             tokio::select! {
                 biased;
                 joined = self.join(opened, &restored, begins, lost) => joined?,
+                over = Box::pin(replaced) => return Err(over),
                 never = look_now_and_then(founder, drop) => match never {},
             }
             restored = Archive::restore(&opened.tables)?;

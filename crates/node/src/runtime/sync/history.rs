@@ -28,6 +28,7 @@ const SILENT_FOR: u64 = 64;
 /// Whom to ask.
 pub(crate) struct Backfill {
     pub(crate) shared: Arc<Shared>,
+    /// The members, and then others: a lost shard's survivor may be the only one with the history, also some terms later.
     pub(crate) peers: Vec<(ValidatorIndex, SyncServiceClient)>,
 }
 
@@ -78,8 +79,10 @@ impl Backfill {
             .header(lowest)?
             .ok_or(NodeError::MissingHeight(lowest))?;
         let mut history = History::below(&header);
-        // Who is asked next comes first. Who has lied is in neither.
-        let mut turns: VecDeque<usize> = (0..self.peers.len()).collect();
+        // Who is asked next comes first. Who has lied is in none. Most who have no seat are gone, so they are the last resort.
+        let sits = |peer: &usize| self.peers[*peer].0.0 < self.shared.committee.size();
+        let (mut turns, mut others): (VecDeque<_>, VecDeque<_>) =
+            (0..self.peers.len()).partition(sits);
         let mut silent = VecDeque::new();
         let (mut answers, mut pauses, mut count) = (0_u64, 0_u64, 0);
         while let Some(wanted) = history.wanted() {
@@ -91,7 +94,7 @@ impl Backfill {
                 continue;
             }
             let Some(peer) = turns.pop_front() else {
-                if silent.is_empty() {
+                if silent.is_empty() && others.is_empty() {
                     tracing::error!(
                         "no peer has certificates that verify: the history stays incomplete"
                     );
@@ -103,6 +106,7 @@ impl Backfill {
                     tracing::warn!(height = %wanted, "no peer gives the certificates up to this height");
                 }
                 tokio::time::sleep(PAUSE).await;
+                turns.append(&mut others);
                 turns.append(&mut silent);
                 continue;
             };
@@ -114,7 +118,8 @@ impl Backfill {
                         turns.append(&mut silent);
                     }
                 }
-                Err(Refusal::Silent) => silent.push_back(peer),
+                Err(Refusal::Silent) if sits(&peer) => silent.push_back(peer),
+                Err(Refusal::Silent) => others.push_back(peer),
                 Err(refusal) => {
                     tracing::warn!(peer = %self.peers[peer].0, %refusal, "a peer's history is refused");
                 }

@@ -180,12 +180,7 @@ impl Loss {
     /// The term in which the same members go on above this header.
     fn term(&self, last: Header) -> Term {
         let word = self.word(&last, &self.shard);
-        Term {
-            committee: word.committee,
-            certificate: certify(&self.shard, last),
-            vouched: EpochProof::new(&word.record, &word.certificate, SHARD),
-            vouched_before: None,
-        }
+        word.term(certify(&self.shard, last))
     }
 
     /// Runs a member of the lost committee below `place`, which hears this of the beacon.
@@ -285,6 +280,18 @@ impl Loss {
             std::fs::remove_file(data.join("term")).unwrap();
         }
         Term::from_bytes(&term).unwrap().committee.start().height.0
+    }
+}
+
+impl Word {
+    /// The term of its committee, which begins after a certificate under the first key.
+    fn term(&self, certificate: Certificate) -> Term {
+        Term {
+            committee: self.committee.clone(),
+            certificate,
+            vouched: EpochProof::new(&self.record, &self.certificate, SHARD),
+            vouched_before: None,
+        }
     }
 }
 

@@ -80,13 +80,67 @@ async fn who_has_the_state_and_no_seat_hands_it_over() {
     }
 }
 
-/// The shard may be lost once more, and this member drawn again.
+/// The survivor is away from the moment that a member has the state until that member's term is one that an ordinary turn has begun.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_for_a_state_hears_whom_the_beacon_draws() {
-    let loss = Loss::new(290, RulesNumber::NEWEST);
+async fn the_history_is_handed_over_in_a_later_term_too() {
+    let loss = Loss::new(300, RulesNumber::FIRST).paced(Committee::calm);
+    let seats = loss.shard.start_all().await;
+    until("there is a history", || async {
+        seats[0].certified().await > 1
+    })
+    .await;
+    stop_all(seats).await;
+    let alone = loss.shard.start(0).await;
+    let last = alone.header(last_height(&alone).await).await;
+    stop_all(vec![alone]).await;
+
+    let (survivor, mut heir) = (loss.shard.config(0), loss.heir(0));
+    heir.peers.push(survivor.peers[0].clone());
+    let begin = |config: &Config, term: &Term| {
+        std::fs::create_dir_all(&config.data_dir).unwrap();
+        std::fs::write(config.data_dir.join("term"), term.to_bytes()).unwrap();
+    };
+    let mut word = loss.word(&last, &loss.fresh);
+    let refounded = word.term(certify(&loss.shard, last.clone()));
+    begin(&survivor, &refounded);
+    begin(&heir, &refounded);
+    let start = async || {
+        let started = stand_by(heir.clone(), loss.fresh.secrets(0));
+        let started = tokio::time::timeout(PATIENCE, started).await;
+        started.expect("it starts").unwrap()
+    };
+    let survive = || stand_by(survivor.clone(), loss.shard.secrets(0));
+    let member = tokio::select! {
+        member = start() => member,
+        ended = survive() => panic!("{:?}", ended.err()),
+    };
+    stop_all(vec![member]).await;
+
+    // A real turn would take a whole beacon. So the same committee is named as at a turn.
+    word.record.shards[0].committee = word.committee.clone().starting(TermStart::default()).hash();
+    word.certificate.header.epoch_record = word.record.hash();
+    word.certificate = certify(&loss.beacon, word.certificate.header);
+    let naming = Header {
+        epoch: Epoch(EPOCH.0 - 1),
+        next_committee: word.committee.hash(),
+        ..last
+    };
+    let turned = word.term(certify(&loss.shard, naming));
+    assert!(!turned.is_refounded());
+    begin(&heir, &turned);
+    let member = start().await;
+    tokio::select! {
+        () = until("the history is there", || member.serves(1)) => {}
+        ended = survive() => panic!("{:?}", ended.err()),
+    }
+    stop_all(vec![member]).await;
+}
+
+/// A member of a term whose state nobody has, and a beacon that names the committee of `epoch`.
+fn without_a_state(loss: &Loss, epoch: Epoch) -> (Beacon, Config, Secrets) {
     let mut last = quorate_ledger::Ledger::genesis_header(&loss.shard.genesis).unwrap();
     last.height.0 = 7;
-    let beacon = Beacon::saying(loss.word(&last, &loss.shard));
+    let beacon = Beacon::saying(loss.word_for(epoch, &last, &loss.shard));
     let config = beacon.known_to(loss.shard.config(0));
     std::fs::create_dir_all(&config.data_dir).unwrap();
     std::fs::write(config.data_dir.join("term"), loss.term(last).to_bytes()).unwrap();
@@ -95,8 +149,31 @@ async fn who_waits_for_a_state_hears_whom_the_beacon_draws() {
         passphrase: Some(Arc::new(Passphrase::new("correct horse"))),
         ..loss.shard.secrets(0)
     };
+    (beacon, config, secrets)
+}
+
+/// The shard may be lost once more, and this member drawn again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_waits_for_a_state_hears_whom_the_beacon_draws() {
+    let loss = Loss::new(290, RulesNumber::NEWEST);
+    let (beacon, config, secrets) = without_a_state(&loss, EPOCH);
     tokio::select! {
         () = beacon.until_asked_for_seats() => {}
         started = Box::pin(Node::start(config, secrets)) => panic!("{:?}", started.err()),
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_waits_for_a_state_goes_over_to_whom_the_beacon_names_instead() {
+    let (loss, next) = (Loss::new(310, RulesNumber::NEWEST), Epoch(EPOCH.0 + 1));
+    let (_beacon, config, secrets) = without_a_state(&loss, next);
+    let file = config.data_dir.join("term");
+    let ended = tokio::time::timeout(PATIENCE, Box::pin(Node::start(config, secrets))).await;
+    let ended = ended.expect("it hears of them").err();
+    assert!(
+        matches!(ended, Some(NodeError::TermOver { epoch }) if epoch == next),
+        "{ended:?}"
+    );
+    let term = Term::from_bytes(&std::fs::read(file).unwrap()).unwrap();
+    assert_eq!(term.committee.epoch(), next);
 }
