@@ -206,7 +206,7 @@ pub(crate) struct RecoverArgs {
     /// Key store of the encryption key that was made when enrolling.
     #[arg(long, value_name = "KEYSTORE")]
     pub(crate) encryption_keystore: PathBuf,
-    /// Where share.json is written; made with mode 0700 if it is not there.
+    /// Where share.json is written; a directory that is new or empty gets mode 0700.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
     #[command(flatten)]

@@ -1,5 +1,8 @@
 //! `quorate ceremony recover`.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+
 use anyhow::{Context, anyhow};
 use quorate_ceremony::{SHARE_FILE, TRANSCRIPT_FILE};
 use quorate_console::ceremony::directory::Directory;
@@ -7,6 +10,7 @@ use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{keys, output, tell};
 use quorate_crypto::pvss::ChunkTable;
+use quorate_dkg::Ceremony;
 use quorate_dkg::reshare::Ready;
 use quorate_types::ValidatorIndex;
 use serde::Serialize;
@@ -51,11 +55,7 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
         .context("the share cannot be computed: keep all files and report it")
         .or_fail(Kind::Unverified)?;
     let ceremony = checked.verified.ceremony();
-    // `erase` and `reshare abandon` take a directory that knows its ceremony.
-    if !args.out.exists() {
-        let prepared = Directory::prepare(&args.out, ceremony, None, &args.encryption_keystore);
-        prepared.or_fail(Kind::File)?;
-    }
+    prepare(args, ceremony).or_fail(Kind::File)?;
     let file = args.out.join(SHARE_FILE);
     let is_taken = file.exists();
     let sealed = keys::seal_share(&share, &file, &passphrase, args.scrypt.cost());
@@ -100,5 +100,23 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
             ("group key", shown.group_key.clone()),
         ])
     })?;
+    Ok(())
+}
+
+/// Lets the directory know its ceremony, without which `erase` and `reshare abandon` do not take it.
+fn prepare(args: &RecoverArgs, ceremony: &Ceremony) -> anyhow::Result<()> {
+    let out = &args.out;
+    let is_empty = std::fs::read_dir(out).is_ok_and(|mut files| files.next().is_none());
+    let is_ours = || std::fs::set_permissions(out, Permissions::from_mode(0o700)).is_ok();
+    if !out.exists() || (is_empty && is_ours()) {
+        return Directory::prepare(out, ceremony, None, &args.encryption_keystore);
+    }
+    if out.is_dir() && Directory::open(out).is_err() {
+        tell!(
+            "warning: `ceremony erase` and `reshare abandon` will not take {}, which is no ceremony's directory. For them, recover \
+             into a new one, and delete {SHARE_FILE} and its sealing key here",
+            out.display()
+        );
+    }
     Ok(())
 }

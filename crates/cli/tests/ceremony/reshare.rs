@@ -176,6 +176,10 @@ fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
     let late = format!("m{}/{name}", new.members - 1);
     forget(desk, &late, |file| file.contains("ready"));
     std::fs::remove_dir_all(desk.path(&format!("{late}/key"))).unwrap();
+    // Some make the directory first.
+    if new.members == 5 {
+        std::fs::create_dir(desk.path(&format!("{late}/key"))).unwrap();
+    }
     let key = ["--encryption-keystore", &format!("{late}/encryption.json")];
     let recover = ["ceremony", "recover", "--transcript", &new.transcript];
     let out = ["--out", &format!("{late}/key")];
