@@ -180,7 +180,7 @@ fn text(summary: &Summary) -> String {
         (
             "agreement",
             format!(
-                "{} heights up to {} are the same on all {} validators",
+                "{} heights from 1 to {} are the same on all {} validators",
                 checked.heights_compared,
                 checked.common_height,
                 checked.validators.len()

@@ -242,7 +242,7 @@ impl Report {
             (
                 "agreement",
                 format!(
-                    "{} heights up to {} are the same on all {} validators",
+                    "{} heights from 1 to {} are the same on all {} validators",
                     compared.heights_compared, compared.common_height, compared.validators
                 ),
             ),

@@ -56,7 +56,15 @@ impl ShownDelta {
             balance,
         } = self;
         let balance = balance.map_or_else(String::new, |balance| format!(", {balance}"));
-        format!("{account} asset {asset}: {atoms} atoms{balance}")
+        format!("{account} asset {asset}: {}{balance}", with_unit(atoms))
+    }
+}
+
+/// A number of atoms, which may have a sign.
+fn with_unit(atoms: &str) -> String {
+    match atoms.trim_start_matches(['+', '-']) {
+        "1" => format!("{atoms} atom"),
+        _ => format!("{atoms} atoms"),
     }
 }
 
@@ -89,7 +97,7 @@ impl ShownFee {
     }
 
     pub(crate) fn text(&self) -> String {
-        format!("asset {}: {} atoms", self.asset, self.atoms)
+        format!("asset {}: {}", self.asset, with_unit(&self.atoms))
     }
 }
 
