@@ -39,7 +39,7 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
         } => {
             let (transaction, network) = read(&file.file, &file.genesis)?;
             warn_of_void_cancel(&transaction, &network);
-            let passphrase = passphrase.open().or_fail(Kind::File)?;
+            let passphrase = passphrase.open_beside(&key).or_fail(Kind::File)?;
             let keystore = Keystore::read(&key).or_fail(Kind::File)?;
             let owner = keystore.open_identity(&passphrase, &key);
             let owner = owner.or_fail(Kind::File)?;

@@ -10,8 +10,8 @@ pub(crate) const PASSPHRASE: &str = "passphrase";
 
 #[derive(Debug, Args)]
 pub(crate) struct PassphraseArgs {
-    /// File with the passphrase, mode 0600. Without it: $QUORATE_PASSPHRASE_FILE or a systemd credential; for ceremonies and seats
-    /// also the file `passphrase` beside the key store.
+    /// File with the passphrase, mode 0600. Without it: $QUORATE_PASSPHRASE_FILE or a systemd credential; to open a key store
+    /// also the file `passphrase` beside it.
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
     /// An inherited descriptor that gives the passphrase, for example of a pipe.

@@ -354,7 +354,8 @@ fn require_overlap(next: &NextCommittee, purpose: &Purpose) -> anyhow::Result<()
 fn seat(args: &SeatArgs, json: bool) -> Result<(), Failure> {
     let (next, checked) = next(&args.next)?;
     require_overlap(&next, &checked.transcript.definition.purpose).or_fail(Kind::File)?;
-    let passphrase = args.passphrase.open().or_fail(Kind::File)?;
+    let passphrase = args.passphrase.open_beside(&args.share_keystore);
+    let passphrase = passphrase.or_fail(Kind::File)?;
     let share = keys::share(&args.share_keystore, &passphrase).or_fail(Kind::File)?;
     let key = share.public_key();
     let member = next

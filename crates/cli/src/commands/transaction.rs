@@ -472,7 +472,7 @@ async fn show(
 
 /// The key that signs.
 pub(crate) fn open(key: &Path, signing: &SigningArgs) -> Result<IdentitySecret, Failure> {
-    let passphrase = signing.passphrase.open();
+    let passphrase = signing.passphrase.open_beside(key);
     let passphrase = passphrase.or_fail(Kind::File)?;
     let keystore = Keystore::read(key).or_fail(Kind::File)?;
     keystore.open_identity(&passphrase, key).or_fail(Kind::File)

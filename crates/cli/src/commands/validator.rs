@@ -193,7 +193,8 @@ async fn join(args: &ValidatorJoinArgs, endpoint: &str, json: bool) -> Result<()
 
 async fn leave(args: &ValidatorLeaveArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let network = read_network(&args.genesis)?;
-    let passphrase = args.passphrase.open().or_fail(Kind::File)?;
+    let passphrase = args.passphrase.open_beside(&args.operator_keystore);
+    let passphrase = passphrase.or_fail(Kind::File)?;
     let operator = keys::identity(&args.operator_keystore, &passphrase).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
     let changed = change(&client, &network, &operator, args.identity, |turn| {

@@ -1,5 +1,5 @@
 //! docs/first-validator.md, done by four people on one machine: each of its commands as it stands there, but for names,
-//! addresses and keys. Then a fifth takes the place of one, by the commands of docs/networks.md.
+//! addresses and keys. Then a fifth takes the place of one, by the commands of docs/committees.md.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -10,7 +10,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 const PAGE: &str = include_str!("../../../../docs/first-validator.md");
-const NETWORKS: &str = include_str!("../../../../docs/networks.md");
+const COMMITTEES: &str = include_str!("../../../../docs/committees.md");
 const PEOPLE: [&str; 5] = ["ada", "bo", "cy", "di", "eve"];
 /// Who comes later; those before her are the first four.
 const EVE: usize = 4;
@@ -143,7 +143,7 @@ impl Town {
 
     /// Eve gets the genesis file, and the seat of Di. She is away while the committee turns.
     fn seat_eve(&mut self) {
-        let [configure, start, name, ..] = &commands_of(NETWORKS, "Another committee")[..] else {
+        let [configure, start, name, ..] = &commands_of(COMMITTEES, "Another committee")[..] else {
             panic!("she is configured, starts, and is named");
         };
         let genesis = |person| self.home(person).join("genesis.json");
