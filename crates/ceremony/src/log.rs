@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use quorate_dkg::{MemberSet, Record};
 use quorate_files::{Audience, Existing, write_file};
-use quorate_store::disk::{Disk, DiskError, OsDisk};
+use quorate_store::disk::{DiskError, OsDisk};
 use quorate_store::wal::{RecordRef, Wal, WalError, WalOptions};
 use quorate_types::{
     Blake3, CeremonyId, CodecError, Decode, DomainTag, Encode, IdentityKey, ValidatorIndex,
@@ -81,7 +81,7 @@ impl Log {
         create_directory(directory).map_err(|error| unusable(error.into()))?;
         let lock = lock(directory)?;
         let disk = OsDisk::open(directory.join(LOG_DIRECTORY)).map_err(unusable)?;
-        let no_log = disk.list().map_err(unusable)?.is_empty();
+        let no_log = !quorate_store::wal::exists(&disk).map_err(unusable)?;
         let random = store_identity(directory, no_log)?;
         let id = Blake3::new(DomainTag::Store)
             .chain(ceremony)
@@ -228,7 +228,11 @@ mod tests {
             opened.unwrap().1.silent
         };
         assert!(!is_silent() && !is_silent());
-        std::fs::remove_dir_all(directory.path().join(LOG_DIRECTORY)).unwrap();
+        let log = directory.path().join(LOG_DIRECTORY);
+        std::fs::remove_dir_all(&log).unwrap();
+        // No other file is a log.
+        std::fs::create_dir(&log).unwrap();
+        std::fs::write(log.join(".keep"), "").unwrap();
         assert!(is_silent());
         assert!(is_silent(), "after a crash");
     }
