@@ -90,7 +90,7 @@ pub enum NodeError {
     StoredSubtree,
     /// The file that tells this store from others is missing or malformed, though there is a log.
     #[error(
-        "{}: the store's identity is missing or malformed; restore the file; or move log and tables.redb beside it away, and start once with --lost-disk",
+        "{}: the store's identity is missing or malformed; restore the file; or move it away, with log and tables.redb beside it, and start once with --lost-disk",
         path.display()
     )]
     StoreIdentity {

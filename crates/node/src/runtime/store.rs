@@ -138,8 +138,9 @@ pub(crate) fn open(
 /// Refuses what [`open`] would before it reads the log, and tells whether there are tables. Nothing is changed, and no lock is taken.
 pub(crate) fn try_opening(directory: &Path, owner: Owner<'_>) -> Result<bool, NodeError> {
     let (no_log, path) = (lacks_log(directory)?, directory.join(TABLES_FILE));
-    if !path.exists() {
-        if !no_log {
+    // A start makes new ones in an empty file.
+    if !fs::metadata(&path).is_ok_and(|file| file.len() > 0) {
+        if !no_log || directory.join(IDENTITY_FILE).exists() {
             store_identity(directory, false)?;
         }
         return Ok(false);

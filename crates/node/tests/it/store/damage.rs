@@ -218,6 +218,26 @@ async fn a_store_without_its_identity_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_is_left_of_a_store_is_not_taken_for_a_sound_one() {
+    let store = Copy::new().await;
+    let genesis = &store.committee.genesis;
+    let directory = quorate_node::database::Directory {
+        path: store.directory.path(),
+        genesis,
+        identity: genesis.members[0].identity,
+    };
+    assert!(directory.try_opening().unwrap());
+    store.change("tables.redb", Vec::clear);
+    assert!(!directory.try_opening().unwrap());
+
+    std::fs::remove_file(store.path("tables.redb")).unwrap();
+    std::fs::remove_dir_all(store.path("log")).unwrap();
+    store.change("store-id", Vec::clear);
+    let error = directory.try_opening().unwrap_err();
+    assert!(matches!(error, NodeError::StoreIdentity { .. }), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_store_without_its_log_is_refused() {
     let store = Copy::new().await;
     std::fs::remove_file(store.path(LOG)).unwrap();
