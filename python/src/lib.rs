@@ -1,7 +1,7 @@
 //! The extension module below the Python package `quorate_light`: keys that are parsed once, files verified under them, and secret
 //! keys that sign orders.
 //!
-//! What users see is written in Python, beside this. `docs/light-clients.md` has the format of the files.
+//! What users see is written in Python, beside this. `docs/proof-formats.md` has the format of the files.
 
 mod beacon;
 mod proved;

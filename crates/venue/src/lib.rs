@@ -13,7 +13,7 @@
 //! Two orders meet, and a copy of the market carries the fill out at once: what the chain would refuse by now, nobody is told of.
 //! Then the trade is *matched*. With others it goes into a batch, an operation that the venue signs, which is handed in until its end
 //! is certified; the receipt says of each trade whether it was *certified* or *refused*, and why. If the market is a shard that is lost,
-//! and goes on below that end, the end is *void*: the batch is under way again. `docs/venues.md` is the manual.
+//! and goes on below that end, the end is *void*: the batch is under way again. `docs/order-book.md` is the manual.
 #![forbid(unsafe_code)]
 #![deny(clippy::float_arithmetic, clippy::as_conversions)]
 

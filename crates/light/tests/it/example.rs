@@ -127,7 +127,7 @@ fn the_sample_certificate_is_up_to_date_and_verifies() {
 /// The document's table of the header's bytes, row by row.
 #[test]
 fn the_documented_layout_of_a_header_is_its_encoding() {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../docs/light-clients.md");
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../docs/proof-formats.md");
     let text = std::fs::read_to_string(path).unwrap();
     let encoded = sample_header().to_bytes();
     let shown = serde_json::to_value(sample().header).unwrap();

@@ -177,7 +177,7 @@ impl Vectors {
 
     fn text(&self) -> String {
         let about = "Files, what they prove to whoever pins a key, and how copies with one change are refused. \
-            `put` takes the place of the bytes from `at` on; without it the file ends there. docs/light-clients.md has the format.";
+            `put` takes the place of the bytes from `at` on; without it the file ends there. docs/proof-formats.md has the format.";
         let reasons = RejectCode::ALL.iter();
         let reasons = reasons.map(|code| (code.number().to_string(), code.name().into()));
         let reasons: serde_json::Map<String, Value> = reasons.collect();

@@ -102,7 +102,7 @@ pub mod get_proof_request {
 /// Response of GetProof.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetProofResponse {
-    /// The file. Its format is in docs/light-clients.md.
+    /// The file. Its format is in docs/proof-formats.md.
     #[prost(bytes = "bytes", tag = "1")]
     pub file: ::prost::bytes::Bytes,
 }

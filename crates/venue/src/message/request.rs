@@ -195,7 +195,7 @@ fn order(text: &str) -> Result<Box<SignedOrder>, Refusal> {
 }
 
 fn of_account(value: Value) -> Result<(AccountId, AccountParams), Refusal> {
-    let expected = "params of this method: account, and what docs/venues.md lists for it";
+    let expected = "params of this method: account, and what docs/order-book.md lists for it";
     let params: AccountParams = params(value, expected)?;
     Ok((account(&params.account)?, params))
 }

@@ -105,7 +105,7 @@ fn require_same_list(kept: &Path, handover: &Handover) -> anyhow::Result<()> {
     ensure!(
         word.transcript == handover.hash(),
         "this member is ready for another list, with transcript {}, and may not be for a second: agree on that list, or \
-         start a new attempt (docs/ceremonies.md)",
+         start a new attempt (docs/resharing.md)",
         word.transcript
     );
     Ok(())
