@@ -58,7 +58,8 @@ impl Key<'_> {
             (Self::Beacon(_), None) => {
                 let error = anyhow!(
                     "the certificate has no word of the beacon for its key, as in a shard's first term, and is not verified: give \
-                     --genesis FILE of shard {shard} in place of --beacon-key and --chain"
+                     --genesis FILE of shard {shard} in place of --beacon-key and --chain, or verify a file of \
+                     `quorate proof get finality --beacon URL`"
                 );
                 Err(Failure::new(Kind::Unverified, error))
             }

@@ -259,12 +259,14 @@ fn bind(files: &[PathBuf], beacon: Option<&Path>, out: &Path, json: bool) -> Res
     std::fs::create_dir_all(out)
         .with_context(|| format!("cannot make {}", out.display()))
         .or_fail(Kind::File)?;
+    let mut files = Vec::new();
     for genesis in &mut bound {
         let path = match genesis.shard {
             ShardId::BEACON => out.join("beacon.json"),
             shard => out.join(format!("shard-{shard}.json")),
         };
         genesis_file::write_new(genesis, &path).or_fail(Kind::File)?;
+        files.push(path.display().to_string());
     }
     let shown = ShownNetwork {
         network: network.id().to_hex(),
@@ -279,6 +281,7 @@ fn bind(files: &[PathBuf], beacon: Option<&Path>, out: &Path, json: bool) -> Res
                 "beacon",
                 if shown.beacon { "yes" } else { "none" }.to_owned(),
             ),
+            ("files", files.join(", ")),
         ])
     })?;
     Ok(())

@@ -8,12 +8,12 @@ use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, shell};
 use quorate_crypto::IdentitySecret;
-use quorate_files::keystore::{KeyKind, Keystore, PublicKey};
+use quorate_files::keystore::{KeyKind, Keystore, KeystoreError, PublicKey};
 use quorate_node::random;
 use quorate_types::AccountId;
 use serde::Serialize;
 
-use crate::args::KeysCommand;
+use crate::args::{KeysCommand, PASSPHRASE};
 
 #[derive(Serialize)]
 struct Shown {
@@ -46,9 +46,17 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
             let opened = passphrase.open().or_fail(Kind::File);
             let passphrase = opened.map_err(|failure| match passphrase.file() {
                 Some(file) if !file.exists() => failure.advise(format!(
-                    "Write a passphrase there first, or draw one:\n  (umask 077; head -c 24 /dev/urandom | base64 > {})",
-                    shell::quoted(file)
+                    "Write a passphrase there first, or draw one:\n  {}",
+                    drawing(file)
                 )),
+                None if matches!(failure.cause(), Some(KeystoreError::NoPassphrase)) => {
+                    let file = Path::new(PASSPHRASE);
+                    let draw = match file.exists() {
+                        true => String::new(),
+                        false => format!("Draw one:\n  {}\n", drawing(file)),
+                    };
+                    failure.advise(format!("{draw}Name it: --passphrase-file {PASSPHRASE}"))
+                }
                 _ => failure,
             })?;
             let mut rng = random::generator();
@@ -89,4 +97,10 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
         text
     })?;
     Ok(())
+}
+
+/// A command that writes a random passphrase into a file.
+fn drawing(file: &Path) -> String {
+    let file = shell::quoted(file);
+    format!("(umask 077; head -c 24 /dev/urandom | base64 > {file})")
 }

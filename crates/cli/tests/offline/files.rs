@@ -187,7 +187,7 @@ fn variables_that_are_empty_or_not_needed_change_nothing() {
     let new = ["keys", "new", "--out", "."];
     for variable in ["QUORATE_PASSPHRASE_FILE", "CREDENTIALS_DIRECTORY"] {
         desk.run_in(&[(variable, "")], &new)
-            .fails(3, &["no passphrase"]);
+            .fails(3, &["no passphrase", "--passphrase-file passphrase"]);
     }
     let unset = desk.run_in(&[("QUORATE_GENESIS", "")], &["db", "verify", "--file", "x"]);
     unset.fails(2, &["--genesis"]);

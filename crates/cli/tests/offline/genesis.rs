@@ -367,6 +367,32 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
     let expected = json!({"chain": chain, "shard": 2, "epoch": 0, "groupKey": key});
     assert_eq!(alone, expected);
 
+    // A member is told what would keep it from doing its part.
+    let member = json!({
+        "version": 1,
+        "identity_keystore": desk.path("net/shard-1/validator-0/identity.json"),
+        "encryption_keystore": desk.path("net/shard-1/validator-0/encryption.json"),
+    });
+    let moved = "net/shard-1/validator-0/key/member.json";
+    desk.write(moved, &member.to_string(), 0o600);
+    let with_beacon = ["--shard", "0=http://127.0.0.1:7300"];
+    for (genesis, more, warning) in [
+        ("shard-1.json", &[][..], "bound to no network"),
+        ("bound/shard-1.json", &[], "--shard 0=URL"),
+        ("bound/shard-1.json", &with_beacon, ""),
+    ] {
+        let new = ["config", "new", "--ceremony", "net/shard-1/validator-0/key"];
+        let listeners = ["public", "admin", "metrics"];
+        let listeners = listeners.map(|name| format!("--set=listen.{name}=127.0.0.1:0"));
+        let listeners = listeners.each_ref().map(String::as_str);
+        let ran = desk.run(&[&new[..], &["--genesis", genesis], &listeners, more].concat());
+        assert_eq!(ran.code, Some(0), "{}", ran.err);
+        assert!(ran.err.contains(warning), "{}", ran.err);
+        assert_eq!(ran.err.is_empty(), warning.is_empty(), "{}", ran.err);
+        assert_eq!(ran.out.contains("--stand-by"), genesis.starts_with("bound"));
+        std::fs::remove_file(desk.path("validator.toml")).unwrap();
+    }
+
     // A validator that nobody may run.
     let foreign = rules.replace(&format!("\"{ada}\", "), "");
     assert_ne!(foreign, rules);

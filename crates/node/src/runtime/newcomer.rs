@@ -259,7 +259,9 @@ impl<'a> Newcomer<'a> {
         }
         // What is signed here would bind the validator when it has long been given honest endpoints.
         if proved.0.checked_add(1) != Some(progress.epoch.0) {
-            return Err("it tells of another epoch than it proves".into());
+            return Err(
+                "it tells of another epoch than it proves, as all do for a moment at a turn".into(),
+            );
         }
         if known.is_some_and(|known| !is_plausible(known.sequence)) {
             return Err("it tells of an enrolment that is a year ahead of this clock".into());

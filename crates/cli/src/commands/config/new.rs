@@ -8,12 +8,12 @@ use quorate_console::ceremony::directory::Directory;
 use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::genesis::{agreed, require_agreed};
-use quorate_console::{output, shell};
+use quorate_console::{output, shell, tell};
 use quorate_dkg::{Enrolment, Purpose};
 use quorate_files::address::own_address;
 use quorate_files::config::{Config, Peer};
 use quorate_files::genesis_file;
-use quorate_types::Genesis;
+use quorate_types::{Genesis, ShardId};
 use serde::Serialize;
 
 use super::super::genesis::require_sound;
@@ -30,7 +30,7 @@ pub(crate) struct Written {
     name: String,
     /// Where the others reach this validator.
     address: String,
-    /// Whether its share is of a resharing, whose committee may not sit yet.
+    /// Whether its share is of a resharing, whose committee may not sit yet, or a beacon draws its seat.
     #[serde(skip)]
     stands_by: bool,
 }
@@ -73,13 +73,30 @@ pub(crate) fn write(args: &ConfigNewArgs) -> Result<Written, Failure> {
     let head = format!("Validator {} of the chain \"{}\"", me.name, genesis.name);
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     draft.write(&config, &head, &names)?;
+    if let Some(lack) = lack(&config, &genesis) {
+        tell!("warning: {lack}");
+    }
     Ok(Written {
         config: args.file.out.display().to_string(),
         genesis: file.display().to_string(),
         chain_id: genesis.chain_id().to_hex(),
         name: me.name.clone(),
         address: me.address.clone(),
-        stands_by: directory.ceremony.is_reshare(),
+        stands_by: directory.ceremony.is_reshare() || genesis.is_drawn(),
+    })
+}
+
+/// What keeps a validator that starts from doing its part in a network.
+fn lack(config: &Config, genesis: &Genesis) -> Option<String> {
+    let shard = genesis.shard;
+    if genesis.network.is_none() && (shard != ShardId::BEACON || genesis.beacon.is_some()) {
+        return Some(
+            "this genesis is bound to no network: take the file that `quorate genesis bind` makes of it".into(),
+        );
+    }
+    let knows_beacon = config.shards.iter().any(|it| it.shard == ShardId::BEACON.0);
+    (genesis.is_drawn() && !knows_beacon).then(|| {
+        format!("shard {shard} never turns if its members do not know where the beacon is: give --shard 0=URL, or add it under `shards`")
     })
 }
 
