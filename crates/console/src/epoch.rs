@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use quorate_beacon::Operation;
-use quorate_light::LightError;
 use quorate_rpc::beacon::v1::TurnPhase;
 use quorate_rpc::ledger::v1::{GetLossesRequest, GetRulesRequest, GetTermRequest};
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
@@ -77,13 +76,7 @@ pub async fn losses(client: &Client, trust: &Trust) -> Result<(Certificate, Loss
         last: Height(loss.last_height),
     });
     let losses = losses.collect();
-    let header = trust.verify(answer.certificate.as_ref())?;
-    // A beacon's key verifies the certificates of its shards too.
-    let (expected, found) = (trust.key.chain(), header.header().chain);
-    if found != expected {
-        let error = LightError::WrongChain { expected, found };
-        return Err(unverified("list of losses", error));
-    }
+    let header = trust.verify_own(answer.certificate.as_ref())?;
     let proof = answer.proof.ok_or_else(|| client.incomplete("proof"))?;
     header
         .verify_losses(&losses, &proof.canonical)
@@ -120,7 +113,7 @@ pub async fn rules(client: &Client, trust: &Trust) -> Result<Rules, Failure> {
     };
     let number = |rules| u16::try_from(rules).map(RulesNumber);
     let found = number(answer.rules).or_fail(Kind::Endpoint)?;
-    let header = trust.verify(answer.certificate.as_ref())?;
+    let header = trust.verify_own(answer.certificate.as_ref())?;
     let proof = answer.proof.ok_or_else(|| client.incomplete("proof"))?;
     header
         .verify_rules(found, &proof.canonical)

@@ -172,21 +172,29 @@ impl Trust {
             Failure::new(Kind::Unverified, error)
         })?;
         let verified = self.key.verify(certificate);
-        verified.map_err(|error| {
-            let Some([own, other]) = self.other_shard(&error) else {
-                return self.unverified(error);
-            };
+        verified.map_err(|error| self.unverified(error))
+    }
+
+    /// As [`Trust::verify`], for what is to hold of this very chain: a beacon's key verifies the certificates of its shards too.
+    pub fn verify_own(&self, certificate: Option<&Certificate>) -> Result<VerifiedHeader, Failure> {
+        let header = self.verify(certificate)?;
+        let (expected, found) = (self.key.chain(), header.header().chain);
+        if found != expected {
+            return Err(self.unverified(LightError::WrongChain { expected, found }));
+        }
+        Ok(header)
+    }
+
+    /// The failure for a certificate that does not verify, which after a mix-up says whose word the key is.
+    fn unverified(&self, error: LightError) -> Failure {
+        if let Some([own, other]) = self.other_shard(&error) {
             let error = anyhow!(
                 "the endpoint answers for {other} of this network, and {} is for {own}: give the genesis file of {other}, or an \
                  endpoint of {own}",
                 self.source
             );
-            Failure::new(Kind::Unverified, error)
-        })
-    }
-
-    /// The failure for a certificate that does not verify, which after a mix-up says whose word the key is.
-    fn unverified(&self, error: LightError) -> Failure {
+            return Failure::new(Kind::Unverified, error);
+        }
         let is_other_chain = matches!(error, LightError::WrongChain { .. });
         let failure = unverified("certificate", error);
         if !is_other_chain {

@@ -5,6 +5,8 @@ use quorate_types::{
 };
 
 use super::*;
+use crate::failure::Kind;
+use crate::trust::Trust;
 use quorate_node::random;
 
 const CHAIN: ChainId = ChainId([1; 32]);
@@ -30,12 +32,16 @@ pub(crate) fn certificate(secret: &ShareSecret) -> Certificate {
         next_committee: CommitteeHash([0; 32]),
         epoch_record: EpochRecordHash::ZERO,
     };
+    sign(header, secret)
+}
+
+fn sign(header: Header, secret: &ShareSecret) -> Certificate {
     let signature = secret.sign_share(&header.hash().signing_bytes());
     Certificate { header, signature }
 }
 
-/// A record that nobody but the key's owner has signed.
-fn word(secret: &ShareSecret) -> Vec<u8> {
+/// A record that names the key of a secret, signed with another or the same one as by the beacon of the network [`CHAIN`].
+fn word(secret: &ShareSecret, beacon: &ShareSecret) -> Vec<u8> {
     let key = ShardKey {
         shard: SHARD,
         epoch: Epoch(0),
@@ -54,7 +60,13 @@ fn word(secret: &ShareSecret) -> Vec<u8> {
         },
         shards: vec![key],
     };
-    let word = EpochProof::new(&record, &certificate(secret), SHARD);
+    let naming = Header {
+        chain: CHAIN.of_shard(ShardId::BEACON),
+        shard: ShardId::BEACON,
+        epoch_record: record.hash(),
+        ..certificate(beacon).header
+    };
+    let word = EpochProof::new(&record, &sign(naming, beacon), SHARD);
     word.unwrap().to_bytes()
 }
 
@@ -63,7 +75,7 @@ fn whoever_has_a_key_takes_nobodys_word_for_another_one() {
     let [own, thief] = [(); 2].map(|()| ShareSecret::random(&mut random::generator()));
     let key = || ChainKey::one(TrustedKey::new(CHAIN, SHARD, Epoch(0), &own.public_key()).unwrap());
     let forged = certificate(&thief);
-    let word = word(&thief);
+    let word = word(&thief, &thief);
 
     let bytes = forged.to_bytes();
     assert!(
@@ -78,4 +90,23 @@ fn whoever_has_a_key_takes_nobodys_word_for_another_one() {
     );
     // Unless nothing but the endpoint's word is known anyway.
     assert!(key().stated().verify_bytes(&bytes, &word).is_ok());
+}
+
+#[test]
+fn what_a_shard_certifies_proves_nothing_of_its_beacon() {
+    let [beacon, shard] = [(); 2].map(|()| ShareSecret::random(&mut random::generator()));
+    let key = TrustedBeacon::new(CHAIN, &beacon.public_key()).unwrap();
+    let trust = Trust::of_beacon(key, String::new()).unwrap();
+    let header = Header {
+        chain: CHAIN.of_shard(SHARD),
+        ..certificate(&shard).header
+    };
+    let answer = quorate_rpc::types::v1::Certificate {
+        canonical: sign(header, &shard).to_bytes().into(),
+        vouched: word(&shard, &beacon).into(),
+        ..Default::default()
+    };
+    trust.verify(Some(&answer)).unwrap();
+    let refused = trust.verify_own(Some(&answer)).unwrap_err();
+    assert_eq!(refused.kind(), Kind::Unverified);
 }

@@ -140,7 +140,7 @@ pub(crate) fn try_opening(directory: &Path, owner: Owner<'_>) -> Result<bool, No
     let (no_log, path) = (lacks_log(directory)?, directory.join(TABLES_FILE));
     // A start makes new ones in an empty file.
     if !fs::metadata(&path).is_ok_and(|file| file.len() > 0) {
-        if !no_log || directory.join(IDENTITY_FILE).exists() {
+        if !no_log || path.exists() || directory.join(IDENTITY_FILE).exists() {
             store_identity(directory, false)?;
         }
         return Ok(false);

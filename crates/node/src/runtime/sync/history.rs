@@ -106,8 +106,8 @@ impl Backfill {
                     tracing::warn!(height = %wanted, "no peer gives the certificates up to this height");
                 }
                 tokio::time::sleep(PAUSE).await;
-                turns.append(&mut others);
                 turns.append(&mut silent);
+                turns.append(&mut others);
                 continue;
             };
             match self.ask(peer, wanted, &mut history).await? {

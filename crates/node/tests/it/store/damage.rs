@@ -230,11 +230,17 @@ async fn what_is_left_of_a_store_is_not_taken_for_a_sound_one() {
     store.change("tables.redb", Vec::clear);
     assert!(!directory.try_opening().unwrap());
 
-    std::fs::remove_file(store.path("tables.redb")).unwrap();
+    let is_refused = || {
+        matches!(
+            directory.try_opening(),
+            Err(NodeError::StoreIdentity { .. })
+        )
+    };
     std::fs::remove_dir_all(store.path("log")).unwrap();
-    store.change("store-id", Vec::clear);
-    let error = directory.try_opening().unwrap_err();
-    assert!(matches!(error, NodeError::StoreIdentity { .. }), "{error}");
+    std::fs::remove_file(store.path("store-id")).unwrap();
+    assert!(is_refused());
+    std::fs::rename(store.path("tables.redb"), store.path("store-id")).unwrap();
+    assert!(is_refused(), "an empty identity");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -91,7 +91,8 @@ async fn the_history_is_handed_over_in_a_later_term_too() {
     .await;
     stop_all(seats).await;
     let alone = loss.shard.start(0).await;
-    let last = alone.header(last_height(&alone).await).await;
+    until("it is back", || async { alone.certified().await > 1 }).await;
+    let last = alone.header(alone.certified().await).await;
     stop_all(vec![alone]).await;
 
     let (survivor, mut heir) = (loss.shard.config(0), loss.heir(0));
@@ -129,6 +130,7 @@ async fn the_history_is_handed_over_in_a_later_term_too() {
     assert!(!turned.is_refounded());
     begin(&heir, &turned);
     let member = start().await;
+    assert!(!member.serves(1).await);
     tokio::select! {
         () = until("the history is there", || member.serves(1)) => {}
         ended = survive() => panic!("{:?}", ended.err()),
