@@ -482,7 +482,7 @@ async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<(), Failure
     let message = next.signing_bytes();
     let combined = checked.verified.public().combine(&message, &shares);
     let combined = combined
-        .context("the next committee's members have not said enough")
+        .context("the next committee's members have not said enough: give --seat for each of a quorum of them")
         .or_fail(Kind::Incomplete)?;
     next.signature = combined.signature;
 

@@ -96,6 +96,24 @@ fn configure(committee: &Committee, newcomer: &Config, peer: &Peer) {
     }
 }
 
+/// The doctor tells nobody to replace a share of the next committee.
+fn look_at_next_shares(committee: &Committee) {
+    let mut early = Config::read(&committee.config(0)).unwrap();
+    early.share_keystore = early.next_share_keystore.take().unwrap();
+    early.data_dir = "elsewhere".into();
+    std::fs::write(committee.path("early.toml"), early.to_toml()).unwrap();
+    for (config, says) in [
+        ("newcomer/validator.toml", "committee of epoch 0 yet"),
+        ("early.toml", "is for a later committee"),
+    ] {
+        let config = committee.path(config);
+        let doctor = finished(&["doctor", "--config", config.to_str().unwrap()]);
+        let said = String::from_utf8(doctor.stdout).unwrap();
+        let is_it = |line: &str| line.starts_with("warn") && line.contains(says);
+        assert!(said.lines().any(is_it), "{said}");
+    }
+}
+
 /// `epoch seat` signs nothing for a validator that could not go on.
 fn sign_in_vain(committee: &Committee, newcomer: &Peer) {
     let share = "validator-0/next/key/share.json";
@@ -231,6 +249,7 @@ async fn a_chain_goes_on_with_another_committee() {
     addresses.push(peer.address.clone());
     reshare(&committee, &NEXT, &addresses);
     configure(&committee, &newcomer, &peer);
+    look_at_next_shares(&committee);
     sign_in_vain(&committee, &peer);
     let seats = seats(&committee, &NEXT);
     let early = erase(&committee, 0);

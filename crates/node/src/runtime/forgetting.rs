@@ -127,7 +127,7 @@ pub(super) fn release_last(config: &Config, runner: Runner<'_>) {
 fn warn_of_old(share: &Path) {
     tracing::warn!(
         share = %share.display(),
-        "the old share still opens: once the next committee runs, destroy its sealing key, the `*.sealing` beside it"
+        "the old share still opens: once the next committee runs, destroy its sealing key, the `*.sealing` beside it, as `quorate ceremony reshare erase` does"
     );
 }
 

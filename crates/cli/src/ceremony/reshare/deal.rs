@@ -48,7 +48,11 @@ pub(crate) fn run(args: &DealArgs, json: bool) -> Result<(), Failure> {
         bytes: bytes.len(),
     };
     output::print(json, &shown, |shown| {
+        let members = ceremony.definition().members.iter();
+        let members: Vec<_> = members.map(|member| member.name.as_str()).collect();
         output::list([
+            ("ceremony", ceremony.id().to_hex()),
+            ("dealt to", members.join(", ")),
             (
                 "dealing",
                 format!("{}, {} bytes", shown.dealing, shown.bytes),

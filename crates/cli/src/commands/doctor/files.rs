@@ -5,6 +5,7 @@ use std::path::Path;
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::shell;
 use quorate_crypto::IdentitySecret;
+use quorate_dkg::Purpose;
 use quorate_files::config::Config;
 use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, PublicKey, is_erased};
 use quorate_files::{genesis_file, seat};
@@ -95,7 +96,7 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
             }
             return known;
         };
-        found.extend(stores.misfit(config, committee, me));
+        found.extend(stores.misfit(config, (genesis, committee), me));
         if found.len() == before {
             let (chain, epoch) = (&genesis.chain_id().to_hex()[..12], committee.epoch());
             let says = format!(
@@ -151,9 +152,10 @@ impl Stores {
                 return;
             }
             found.push(match error {
-                // Its resharing was given up, which keeps nobody from starting.
+                // That keeps nobody from starting.
                 KeystoreError::Erased { .. } if about == "next share" => {
-                    Finding::warn(about, error.to_string())
+                    let says = "it is erased, as after it has served or its resharing was given up: then take `next_share_keystore` out";
+                    Finding::warn(about, format!("{says}. Otherwise: {error}"))
                 }
                 _ => Finding::fail(about, error.to_string()),
             });
@@ -184,7 +186,7 @@ impl Stores {
     fn misfit(
         &self,
         config: &Config,
-        committee: &Committee,
+        (genesis, committee): (&Genesis, &Committee),
         me: ValidatorIndex,
     ) -> Option<Finding> {
         let PublicKey::Share(held) = self.share.as_ref()?.public() else {
@@ -193,6 +195,15 @@ impl Stores {
         let members = committee.members();
         if members[me.position()].share_key == held {
             return None;
+        }
+        let identity = &members[me.position()].identity;
+        if is_for_later(&config.share_keystore, (genesis, committee), identity) {
+            let says = format!(
+                "{} is for a later committee than this data directory knows: keep it. If that one sits, a start learns of it; until \
+                 then the share belongs under `next_share_keystore`",
+                config.share_keystore.display()
+            );
+            return Some(Finding::warn("share", says));
         }
         let mut owners = committee.indices().zip(members);
         let whose = match owners.find(|(_, member)| member.share_key == held) {
@@ -205,6 +216,26 @@ impl Stores {
         );
         Some(Finding::fail("share", says))
     }
+}
+
+/// Whether a share lies in the directory of a resharing that hands the chain's key on to this identity, after the committee that is known.
+fn is_for_later(
+    share: &Path,
+    (genesis, committee): (&Genesis, &Committee),
+    identity: &IdentityKey,
+) -> bool {
+    let Some(directory) = Directory::around(share) else {
+        return false;
+    };
+    let Purpose::Reshare { previous } = &directory.ceremony.definition().purpose else {
+        return false;
+    };
+    // Who has lost its data directory knows the first committee alone.
+    let is_later = previous.members == committee.members() || committee.epoch() == genesis.epoch;
+    let is_own = directory
+        .enrolment()
+        .is_ok_and(|it| it.identity == *identity);
+    is_later && is_own && previous.group_key == *committee.group_key()
 }
 
 /// The committee that sits does without this validator.
@@ -223,7 +254,7 @@ fn outside(
     let comes = named
         .into_iter()
         .flatten()
-        .any(|share| seat::is_taken(share));
+        .any(|share| seat::is_taken(share) || is_for_later(share, (genesis, committee), identity));
     found.push(if comes || awaits_share {
         let when = match genesis.is_drawn() {
             true => "when the beacon draws it; `quorate validator list` shows whether it is registered",

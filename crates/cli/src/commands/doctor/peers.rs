@@ -76,7 +76,7 @@ pub(super) async fn look(
     for (peer, visit) in config.peers.iter().zip(visits) {
         let visit = visit.await.expect("a visit does not panic");
         if known.identity == Some(peer.identity) {
-            found.extend(own_address(committee, peer, &visit, process));
+            found.extend(own_address(config, committee, peer, &visit, process));
         } else {
             met.push((peer, visit));
         }
@@ -330,14 +330,20 @@ fn misled(committee: &Committee, address: &str, wrong: &WrongServer) -> String {
 }
 
 /// What is wrong with the address at which the others look for this validator.
-fn own_address(committee: &Committee, own: &Peer, met: &Met, process: Process) -> Option<Finding> {
+fn own_address(
+    config: &Config,
+    committee: &Committee,
+    own: &Peer,
+    met: &Met,
+    process: Process,
+) -> Option<Finding> {
     let address = &own.address;
     let says = match met {
         Met::Fault(AddressFault::Wrong(wrong)) => misled(committee, address, wrong),
         Met::Fault(fault @ AddressFault::Name(_)) => fault.to_string(),
         Met::Fault(_) if process != Process::Runs => return None,
         Met::Fault(fault) => {
-            let says = format!("{address}, where the others look for this validator: {fault}; see whether they reach it");
+            let says = format!("{address}, where the others look for this validator: {fault}. It listens at {} (`listen.peer`): see whether they reach it", config.listen.peer);
             return Some(Finding::warn("own address", says));
         }
         _ if process != Process::Absent => return None,
