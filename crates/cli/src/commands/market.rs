@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::Context;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::tell;
 use quorate_console::trust::Trust;
 use quorate_settlement::{Account, Body, BudgetKey, Operation, SignedOperation, Signer};
 use quorate_types::{AccountId, Decode, DomainTag, Encode, EntryKey, Round, TransactionId};
@@ -14,7 +15,7 @@ use quorate_types::{AccountId, Decode, DomainTag, Encode, EntryKey, Round, Trans
 use super::account::meant_by_key;
 use super::entry::entry;
 use super::run::Stop;
-use super::transaction::{self, Handed, Shown, Signed, Witnesses, dependencies};
+use super::transaction::{self, Handed, Shown, Signed, Standing, Witnesses, dependencies};
 use crate::args::{SigningArgs, TrustArgs};
 use rejection::{Other, Seen};
 
@@ -88,16 +89,26 @@ impl Market {
         };
         let mut stop = Stop::watch(false)?;
         let settled = transaction::settle(&handed, &self.trust, witnesses.as_ref(), &mut stop);
+        let body = &signed.operation.body;
         match settled.await {
             Err(failure) if failure.kind() == Kind::Rejected => {
-                let body = &signed.operation.body;
                 // Who cannot read the state knows the code at least.
                 Err(match self.seen(account, body).await {
                     Ok(seen) => seen.explain(failure, body, from_key),
                     Err(_) => failure,
                 })
             }
-            settled => settled,
+            Err(failure) => Err(failure),
+            Ok(mut shown) => {
+                if let Some(height) = shown.certified_at() {
+                    match Standing::after(&self.client, &self.trust, account, body, height).await {
+                        Ok(standing) => shown.standing = standing,
+                        // It has happened all the same.
+                        Err(failure) => tell!("warning: what came of it is not shown: {failure}"),
+                    }
+                }
+                Ok(shown)
+            }
         }
     }
 

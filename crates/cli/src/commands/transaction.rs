@@ -3,6 +3,7 @@
 mod effects;
 mod handed;
 mod rejection;
+mod standing;
 mod witnesses;
 
 use std::path::Path;
@@ -19,8 +20,8 @@ use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::Keystore;
 use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_types::{
-    AccountId, AssetId, Body, Epoch, Hash32, IdentityKey, Outcome, Predecessor, RejectCode, Round,
-    ShardId, Transaction, TransactionId,
+    AccountId, AssetId, Body, Epoch, Hash32, Height, IdentityKey, Outcome, Predecessor, RejectCode,
+    Round, ShardId, Transaction, TransactionId,
 };
 use serde::Serialize;
 use serde_json::json;
@@ -35,6 +36,7 @@ pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 use handed::rejected;
 pub(crate) use handed::{Handed, Signed};
 pub(crate) use rejection::is_rejected_with;
+pub(crate) use standing::Standing;
 pub(crate) use witnesses::Witnesses;
 
 /// What became of a transaction, or of a market's operation.
@@ -64,6 +66,8 @@ pub(crate) struct Shown {
     outcome: Option<Outcome>,
     #[serde(skip_serializing_if = "Option::is_none")]
     withdrawal: Option<ShownWithdrawal>,
+    #[serde(flatten)]
+    pub(crate) standing: Option<Standing>,
     /// What became of it on another shard.
     #[serde(skip_serializing_if = "Option::is_none")]
     arrived: Option<follow::Arrived>,
@@ -88,11 +92,17 @@ impl Shown {
             fee: None,
             outcome: None,
             withdrawal: None,
+            standing: None,
             arrived: None,
             had_committed: false,
             verified: false,
             trusted: trust.source.clone(),
         }
+    }
+
+    /// The height that a certificate proves it at.
+    pub(crate) fn certified_at(&self) -> Option<Height> {
+        self.height.filter(|_| self.verified).map(Height)
     }
 }
 
@@ -558,6 +568,9 @@ pub(crate) fn text(shown: &Shown) -> String {
     }
     if let Some(withdrawal) = &shown.withdrawal {
         text.push_str(&format!("withdrawal   {}\n", withdrawal.text()));
+    }
+    if let Some(standing) = &shown.standing {
+        text.push_str(&standing.text());
     }
     if let Some(arrived) = &shown.arrived {
         text.push_str(&arrived.text());

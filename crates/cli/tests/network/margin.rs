@@ -71,7 +71,9 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
     let devnet = Devnet::start();
     let lines = || devnet.typed(&devnet.explain, 0).0["lines"].take();
     assert_eq!(lines(), "400000.00");
-    assert_eq!(devnet.typed(&devnet.grant, 0).0["status"], "certified");
+    let (granted, _) = devnet.typed(&devnet.grant, 0);
+    assert_eq!(granted["status"], "certified");
+    assert_eq!(granted["line"]["granted"], "400001000000", "{granted}");
     assert_eq!(lines(), "400001.00");
 
     let (_, flags) = devnet.grant.split_once(" grant ").unwrap();
@@ -96,6 +98,10 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
     let story = margin(&format!("cancel --venue {nobody} --below-nonce 9"), 10);
     assert!(story.contains("the venue's account"), "{story}");
     margin(&format!("cancel --venue {venue} --below-nonce 9"), 0);
+    // A cancel that reaches less far is of no effect, and says which one holds.
+    let less = format!("quorate margin cancel --venue {venue} --below-nonce 5 {key}");
+    let (cancelled, _) = devnet.typed(&less, 0);
+    let revoke = format!("quorate margin revoke --venue {venue} {key}");
     let [account, at] = [account, venue].map(|id| AccountId::from_hex(id).unwrap());
     let key = EntryKey::Cancels(OrdersKey { account, venue: at });
     let request = GetEntryRequest {
@@ -108,7 +114,13 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
         .await;
     let cancels = Cancels::from_bytes(&answer.unwrap().into_inner().value.unwrap()).unwrap();
     assert_eq!(cancels.all()[0].below_nonce, 9);
+    assert_eq!(cancelled["cancelled"]["below_nonce"], 9);
+    assert_eq!(
+        cancelled["cancelled"]["from_round"],
+        cancels.all()[0].from.0
+    );
 
-    let story = margin(&format!("revoke --venue {venue}"), 0);
+    let (revoked, story) = devnet.typed(&revoke, 0);
+    assert!(revoked["line"]["ends_round"].is_u64(), "{revoked}");
     assert!(story.contains("cancels no order"), "{story}");
 }
