@@ -134,7 +134,9 @@ fn warn_of_old(share: &Path) {
 /// Erases a share that an operator has made, if it is of a kind that can be.
 fn erase(path: &Path) -> Result<(), KeystoreError> {
     match keystore::erase(path) {
-        Ok(true) => tracing::info!(share = %path.display(), "the old share is erased"),
+        Ok(true) => {
+            tracing::info!(share = %path.display(), "the old share is erased: its sealing key is destroyed, and the file that stays opens for nobody")
+        }
         Ok(false) => {}
         Err(KeystoreError::NotErasable { .. }) => tracing::warn!(
             share = %path.display(),
