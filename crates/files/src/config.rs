@@ -14,7 +14,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use quorate_types::limits::{PAYLOAD_BYTES_MAX, TRANSACTION_BYTES_MAX};
-use quorate_types::{IdentityKey, ShardId};
+use quorate_types::{Genesis, IdentityKey, ShardId};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use toml::{Table, Value};
 
@@ -309,6 +309,12 @@ impl Config {
         let own = self.shards.iter().filter(move |it| it.shard == own.0);
         let own = own.flat_map(|it| &it.endpoints);
         self.enrol_at.iter().chain(own)
+    }
+
+    /// Whether a beacon draws this chain's committees, and `shards` does not say where that is.
+    #[must_use]
+    pub fn lacks_beacon(&self, genesis: &Genesis) -> bool {
+        genesis.is_drawn() && self.shards.iter().all(|it| it.shard != ShardId::BEACON.0)
     }
 
     /// What the file says by now, if this was read from one.

@@ -5,7 +5,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, shell};
 use quorate_files::config::{Config, Peer};
 use quorate_files::genesis_file;
-use quorate_types::{Genesis, ShardId};
+use quorate_types::Genesis;
 use serde::Serialize;
 
 use super::draft::Draft;
@@ -90,9 +90,8 @@ fn require_way_in(config: &Config, genesis: &Genesis) -> anyhow::Result<()> {
         config.enrols_at(own).next().is_some(),
         "no --shard is for the own one, {own}: give the public listener of a member, with --enrol-at URL or --shard {own}=URL"
     );
-    let is_beacon = |shard| ShardId(shard) == ShardId::BEACON;
     ensure!(
-        !genesis.is_drawn() || config.shards.iter().any(|it| is_beacon(it.shard)),
+        !config.lacks_beacon(genesis),
         "a beacon says who sits in shard {own}: give the public listener of one of its validators, with --shard 0=URL"
     );
     Ok(())

@@ -94,8 +94,7 @@ fn lack(config: &Config, genesis: &Genesis) -> Option<String> {
             "this genesis is bound to no network: take the file that `quorate genesis bind` makes of it".into(),
         );
     }
-    let knows_beacon = config.shards.iter().any(|it| it.shard == ShardId::BEACON.0);
-    (genesis.is_drawn() && !knows_beacon).then(|| {
+    config.lacks_beacon(genesis).then(|| {
         format!("shard {shard} never turns if its members do not know where the beacon is: give --shard 0=URL, or add it under `shards`")
     })
 }

@@ -9,7 +9,7 @@ use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, is_erased};
 use quorate_node::{complete_peers, share, sitting, started};
-use quorate_types::{IdentityKey, NextCommittee, ShardId, TermStart};
+use quorate_types::{IdentityKey, NextCommittee, TermStart};
 
 /// Requires that of the validator with this configuration. `passphrase` has opened `share`, which is that of `member`.
 pub(super) fn require(
@@ -65,8 +65,7 @@ pub(super) fn require(
         toml::Value::from(signs.display().to_string())
     );
 
-    let knows_beacon = config.shards.iter().any(|it| it.shard == ShardId::BEACON.0);
-    if genesis.is_drawn() && !knows_beacon {
+    if config.lacks_beacon(&genesis) {
         tell!(
             "warning: `shards` does not say where the beacon is: from rules 2 on a shard whose members lack that never turns. Add it \
              and start again; `quorate doctor` checks it"
