@@ -101,10 +101,15 @@ impl Market {
             Err(failure) => Err(failure),
             Ok(mut shown) => {
                 if let Some(height) = shown.certified_at() {
-                    match Standing::after(&self.client, &self.trust, account, body, height).await {
-                        Ok(standing) => shown.standing = standing,
-                        // It has happened all the same.
-                        Err(failure) => tell!("warning: what came of it is not shown: {failure}"),
+                    let asked = Standing::after(&self.client, &self.trust, account, body, height);
+                    // It has happened, whatever comes of this.
+                    tokio::select! {
+                        biased;
+                        standing = asked => match standing {
+                            Ok(standing) => shown.standing = standing,
+                            Err(failure) => tell!("warning: what came of it is not shown: {failure}"),
+                        },
+                        _ = stop.asked() => {}
                     }
                 }
                 Ok(shown)

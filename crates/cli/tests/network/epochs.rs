@@ -102,14 +102,18 @@ fn look_at_next_shares(committee: &Committee) {
     early.share_keystore = early.next_share_keystore.take().unwrap();
     early.data_dir = "elsewhere".into();
     std::fs::write(committee.path("early.toml"), early.to_toml()).unwrap();
-    for (config, says) in [
-        ("newcomer/validator.toml", "committee of epoch 0 yet"),
-        ("early.toml", "is for a later committee"),
+    for (config, verdict, says) in [
+        (
+            "newcomer/validator.toml",
+            "warn",
+            "committee of epoch 0 yet",
+        ),
+        ("early.toml", "FAIL", "is for a later committee"),
     ] {
         let config = committee.path(config);
         let doctor = finished(&["doctor", "--config", config.to_str().unwrap()]);
         let said = String::from_utf8(doctor.stdout).unwrap();
-        let is_it = |line: &str| line.starts_with("warn") && line.contains(says);
+        let is_it = |line: &str| line.starts_with(verdict) && line.contains(says);
         assert!(said.lines().any(is_it), "{said}");
     }
 }

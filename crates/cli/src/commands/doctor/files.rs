@@ -197,17 +197,17 @@ impl Stores {
             return None;
         }
         let identity = &members[me.position()].identity;
-        if is_for_later(&config.share_keystore, (genesis, committee), identity) {
-            let says = format!(
-                "{} is for a later committee than this data directory knows: keep it. If that one sits, a start learns of it; until \
-                 then the share belongs under `next_share_keystore`",
-                config.share_keystore.display()
-            );
-            return Some(Finding::warn("share", says));
-        }
         let mut owners = committee.indices().zip(members);
         let whose = match owners.find(|(_, member)| member.share_key == held) {
             Some((other, _)) => format!("of member {other}"),
+            None if is_for_later(&config.share_keystore, (genesis, committee), identity) => {
+                let says = format!(
+                    "{} is for a later committee than this data directory knows: keep it. If that one sits, a start with --stand-by, \
+                     or --lost-disk after a loss, learns of it; until then the share belongs under `next_share_keystore`",
+                    config.share_keystore.display()
+                );
+                return Some(Finding::fail("share", says));
+            }
             None => "of no member of this committee".to_owned(),
         };
         let says = format!(
@@ -235,7 +235,10 @@ fn is_for_later(
     let is_own = directory
         .enrolment()
         .is_ok_and(|it| it.identity == *identity);
-    is_later && is_own && previous.group_key == *committee.group_key()
+    is_later
+        && is_own
+        && !started::is_released(share)
+        && previous.group_key == *committee.group_key()
 }
 
 /// The committee that sits does without this validator.

@@ -129,7 +129,7 @@ impl Course<'_> {
     fn halt(&self) -> Result<(), Failure> {
         let beacon = self.committees.last();
         beacon.context("the beacon has a committee")?.halt()?;
-        self.progress[0].keep("the beacon is held still from here on, or it would draw committees again and again; it anchors nothing and makes no randomness either: --epochs 20 keeps it going");
+        self.progress[0].keep("the beacon is held still from here on, or it would draw committees again and again; it anchors nothing and makes no randomness either: --epochs N keeps it going until epoch N");
         Ok(())
     }
 }
