@@ -107,8 +107,8 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
 fn prepare(args: &RecoverArgs, ceremony: &Ceremony) -> anyhow::Result<()> {
     let out = &args.out;
     let is_empty = std::fs::read_dir(out).is_ok_and(|mut files| files.next().is_none());
-    let is_ours = || std::fs::set_permissions(out, Permissions::from_mode(0o700)).is_ok();
-    if !out.exists() || (is_empty && is_ours()) {
+    let make_private = || std::fs::set_permissions(out, Permissions::from_mode(0o700)).is_ok();
+    if !out.exists() || (is_empty && make_private()) {
         return Directory::prepare(out, ceremony, None, &args.encryption_keystore);
     }
     if out.is_dir() && Directory::open(out).is_err() {

@@ -260,7 +260,8 @@ impl<'a> Newcomer<'a> {
         // What is signed here would bind the validator when it has long been given honest endpoints.
         if proved.0.checked_add(1) != Some(progress.epoch.0) {
             return Err(
-                "it tells of another epoch than it proves, as all do for a moment at a turn".into(),
+                "it tells of another epoch than it proves, as can happen for a moment at a turn"
+                    .into(),
             );
         }
         if known.is_some_and(|known| !is_plausible(known.sequence)) {
