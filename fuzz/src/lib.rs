@@ -1,6 +1,6 @@
 //! Fuzz targets: functions that take any bytes, and panic if the product does something that it must not do with them.
 //!
-//! There is one for everything that is decoded and for every state machine's inputs. A decoder must not panic, must not
+//! There are targets for decoders, and for state machines' inputs. A decoder must not panic, must not
 //! allocate out of proportion to its input, and must encode what it accepts to the very bytes that it accepted; where two
 //! implementations judge the same bytes, they must agree. A state machine's target reads the bytes as a list of choices: who
 //! does what next. What it checks is said at the target.

@@ -5,6 +5,7 @@ mod ceremony;
 mod crossing;
 mod dkg;
 mod engine;
+mod ethereum;
 mod files;
 mod ledger;
 mod light;
@@ -14,6 +15,7 @@ mod store;
 mod sync;
 mod types;
 mod validator;
+mod venue;
 
 use crate::Target;
 
@@ -32,6 +34,8 @@ pub fn all() -> Vec<Target> {
     all.extend(crossing::targets());
     all.extend(beacon::targets());
     all.extend(settlement::targets());
+    all.extend(ethereum::targets());
+    all.extend(venue::targets());
     all.extend(rpc::targets());
     all.extend(files::targets());
     all

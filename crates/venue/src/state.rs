@@ -131,7 +131,10 @@ impl State {
     }
 
     /// Lets something have happened.
-    pub(crate) fn apply(&mut self, record: &Record) -> Result<(), Contradiction> {
+    ///
+    /// # Errors
+    /// [`Contradiction`] if it cannot have, in this state.
+    pub fn apply(&mut self, record: &Record) -> Result<(), Contradiction> {
         match record {
             Record::Opened(signed) => {
                 self.open(signed.order.id(), signed);
