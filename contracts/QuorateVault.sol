@@ -35,7 +35,7 @@ contract QuorateVault {
         uint128 cap;
     }
 
-    /// Tokens by the market's numbers for them.
+    /// Tokens by the market's numbers for them. `quorate ethereum withdraw` reads them out of the fourth place of storage.
     mapping(uint32 asset => Asset) public assets;
 
     /// Whether a withdrawal was paid.
@@ -47,8 +47,14 @@ contract QuorateVault {
     /// A withdrawal was paid.
     event Paid(uint64 indexed number, address indexed to, uint32 asset, uint128 amount);
 
-    /// The vault has no market yet, or has one already.
-    error Market();
+    /// The vault has no market yet.
+    error NotOpen();
+    /// The vault is open already, or somebody else has deployed it.
+    error NotFounding();
+    /// The proof is good, and of another chain.
+    error OtherChain(bytes32 chain);
+    /// No key is all zeros.
+    error NoOwner();
     /// The market has no such asset here.
     error UnknownAsset(uint32 asset);
     /// The vault would hold more than it may.
@@ -66,7 +72,7 @@ contract QuorateVault {
 
     /// Until it is open, who has deployed the vault may change it, and nobody else ever.
     modifier founding() {
-        if (msg.sender != founder || address(light) != address(0)) revert Market();
+        if (msg.sender != founder || address(light) != address(0)) revert NotFounding();
         _;
     }
 
@@ -77,9 +83,11 @@ contract QuorateVault {
         assets[asset] = Asset(token, cap);
     }
 
-    /// Opens the vault for the market on a chain, whose proofs `light_` verifies.
-    function open(QuorateLight light_, bytes32 chain_) external founding {
-        if (address(light_).code.length == 0) revert Market();
+    /// Opens the vault for the market on a chain. A `.proof` file of any of its heights' finality shows that `light_` verifies what that
+    /// chain says: with another one the vault would take money, and never pay.
+    function open(QuorateLight light_, bytes32 chain_, bytes calldata proof, Points calldata points) external founding {
+        Place memory place = light_.finality(proof, points);
+        if (place.chain != chain_) revert OtherChain(place.chain);
         (light, chain) = (light_, chain_);
     }
 
@@ -90,7 +98,8 @@ contract QuorateVault {
 
     /// Pays in for an account of the market: `owner` is the Ed25519 key that owns it, `sub` its number among that key's accounts.
     function deposit(bytes32 owner, uint32 sub, uint32 asset, uint128 amount) external returns (uint64 number) {
-        if (address(light) == address(0)) revert Market();
+        if (address(light) == address(0)) revert NotOpen();
+        if (owner == 0) revert NoOwner();
         Asset memory held = assets[asset];
         if (address(held.token) == address(0)) revert UnknownAsset(asset);
         uint256 before = held.token.balanceOf(address(this));
@@ -105,10 +114,10 @@ contract QuorateVault {
 
     /// Pays a withdrawal that a `.proof` file of its receipt proves: anybody may hand it in, and the money goes to whom it names.
     function withdraw(bytes calldata proof, Points calldata points) external {
-        if (address(light) == address(0)) revert Market();
+        if (address(light) == address(0)) revert NotOpen();
         (Place memory place, bytes memory receipt) = light.receipt(proof, points);
         // A beacon's key speaks for every shard.
-        if (place.chain != chain) revert Market();
+        if (place.chain != chain) revert OtherChain(place.chain);
         (uint64 number, uint32 asset, uint128 amount, address to) = withdrawal(receipt);
         if (paid[number]) revert PaidBefore(number);
         paid[number] = true;

@@ -24,6 +24,11 @@ fn word(bytes: &[u8; 32]) -> U256 {
     U256::from_be_slice(bytes)
 }
 
+/// What `QuorateLight` refuses with goes through as it is.
+fn not_signed() -> String {
+    hex::encode(&quorate_ethereum::keccak256(&[b"NotSigned()"]).0[..4])
+}
+
 impl World {
     fn new() -> Self {
         let mut chain = Chain::new(Fork::Prague);
@@ -39,19 +44,30 @@ impl World {
         chain.call(token, "approve", &approved).unwrap();
         // Nothing is taken before there is somebody to credit it.
         let early = [word(&OWNER.0).into(), 0_u64.into(), quote(), 1_u64.into()];
-        assert_eq!(chain.call(vault, "deposit", &early).unwrap_err(), "Market");
-        let committee = Committee::new(1).pin();
-        let contract = chain
-            .deploy("QuorateLight", &[light::pin(&committee)])
-            .unwrap();
-        let pinned = hex::decode(committee["chain"].as_str().unwrap()).unwrap();
-        let opened: [Value; 2] = [contract.into(), U256::from_be_slice(&pinned).into()];
+        assert_eq!(chain.call(vault, "deposit", &early).unwrap_err(), "NotOpen");
+        let committee = Committee::new(1);
+        let pin = committee.pin();
+        let [contract, other] = [&pin, &Committee::new(2).pin()]
+            .map(|pin| chain.deploy("QuorateLight", &[light::pin(pin)]).unwrap());
+        let pinned = U256::from_str_radix(pin["chain"].as_str().unwrap(), 16).unwrap();
+        let content = Hash32::ZERO;
+        let file = committee.prove(1, Claim::Finality { content });
+        let opening = |contract: EthereumAddress, chain: U256| -> [Value; 4] {
+            let [proof, points] = light::arguments(&file);
+            [contract.into(), chain.into(), proof, points]
+        };
+        // Nor with a contract or an id under which it could never pay.
+        let refused = chain.call(vault, "open", &opening(other, pinned));
+        assert_eq!(refused.unwrap_err(), not_signed());
+        let refused = chain.call(vault, "open", &opening(contract, U256::from(1)));
+        assert_eq!(refused.unwrap_err(), "OtherChain");
+        let opened = opening(contract, pinned);
         chain.call(vault, "open", &opened).unwrap();
         // It is for this market from now on.
         for (function, arguments) in [("open", &opened[..]), ("list", &listed[..])] {
             assert_eq!(
                 chain.call(vault, function, arguments).unwrap_err(),
-                "Market"
+                "NotFounding"
             );
         }
 
@@ -150,11 +166,9 @@ fn money_goes_in_and_out_once_each() {
     let address = Hash32(U256::from_be_slice(&friend.0).to_be_bytes());
     let [first, second] = [0, 1].map(|number| [withdrawn(number, address, 30)]);
     let committee = Committee::new(1);
-    // What `QuorateLight` refuses with goes through as it is.
-    let not_signed = hex::encode(&quorate_ethereum::keccak256(&[b"NotSigned()"]).0[..4]);
     assert_eq!(
         world.withdraw(&Committee::new(2), &first).unwrap_err(),
-        not_signed
+        not_signed()
     );
     world.withdraw(&committee, &first).unwrap();
     println!("{} gas for a withdrawal", world.chain.gas);
@@ -203,4 +217,7 @@ fn the_vault_holds_no_more_than_its_cap_and_nothing_else() {
     world.pay_in(QUOTE.0, CAP).unwrap();
     assert_eq!(world.pay_in(QUOTE.0, 1).unwrap_err(), "AboveCap");
     assert_eq!(world.pay_in(99, 1).unwrap_err(), "UnknownAsset");
+    let nobodys = [0, 0, QUOTE.0.into(), 1].map(|number: u64| number.into());
+    let refused = world.chain.call(world.vault, "deposit", &nobodys);
+    assert_eq!(refused.unwrap_err(), "NoOwner");
 }
