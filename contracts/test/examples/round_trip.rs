@@ -174,7 +174,11 @@ fn main() {
     let pin = quorate.json("genesis show --pin genesis.json");
     let contract = chain.deploy("QuorateLight", &[light::pin(&pin)]).unwrap();
     let id = hex::decode(pin["chain"].as_str().unwrap()).unwrap();
-    let opened: [Value; 2] = [contract.into(), U256::from_be_slice(&id).into()];
+    quorate.json("proof get finality --out final.proof");
+    let [proof, points] =
+        light::arguments(&std::fs::read(quorate.net.join("final.proof")).unwrap());
+    let id = U256::from_be_slice(&id);
+    let opened = [contract.into(), id.into(), proof, points];
     chain.call(vault, "open", &opened).unwrap();
     let relay = format!("ethereum relay --interval-ms 200 --beacon {url} --execution {url}");
     quorate.start(&relay, log);
@@ -204,8 +208,11 @@ fn main() {
     quorate.json(&format!("margin post {from} --amount {PAID_IN}"));
     assert_eq!(quorate.balances(account), [Json::Null, atoms(PAID_IN)]);
     let friend = EthereumAddress([0xf7; 20]);
-    let withdraw =
-        format!("ethereum withdraw {from} --to 0x{friend} --amount {PAID_OUT} --out paid.proof");
+    let withdraw = format!(
+        "ethereum withdraw {from} --to 0x{friend} --amount {PAID_OUT} --out paid.proof --execution {url}"
+    );
+    let unlisted = quorate.told(&format!("{withdraw} --asset 1")).unwrap_err();
+    assert!(unlisted.contains("does not list asset 1"), "{unlisted}");
     let refused = quorate.told(&withdraw).unwrap_err();
     let release = format!("margin release --asset {ASSET} --amount {PAID_OUT} {from}");
     assert!(refused.trim_end().ends_with(&release), "{refused}");

@@ -201,7 +201,7 @@ pub(crate) enum Command {
     /// --help`. Runs the program `quorate-solvency`, which stands alone because the library that it proves with is unaudited.
     #[command(disable_help_flag = true)]
     Solvency {
-        /// `prove` or `verify`, and what that takes.
+        /// `prove`, `account` or `verify`, and what that takes.
         #[arg(
             value_name = "ARGS",
             trailing_var_arg = true,
@@ -218,6 +218,9 @@ pub(crate) enum Command {
     /// Plans committees.
     #[command(subcommand)]
     Committee(CommitteeCommand),
+    /// Shows a market: what is traded there, at which prices, and on which terms.
+    #[command(subcommand)]
+    Market(MarketCommand),
     /// Margin over every order that pending operations may still take.
     #[command(subcommand)]
     Margin(MarginCommand),
@@ -319,6 +322,19 @@ pub(crate) enum AccountCommand {
         /// The sub-account number.
         #[arg(long, default_value_t = 0)]
         sub: u32,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum MarketCommand {
+    /// Shows instruments, feeds, assets and the parameters in force, after verifying the proof of each.
+    Show {
+        /// The market's genesis file.
+        #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
+        genesis: PathBuf,
+        /// Also instruments that have expired and are paid out.
+        #[arg(long)]
+        all: bool,
     },
 }
 

@@ -15,6 +15,7 @@ pub(crate) mod genesis;
 pub(crate) mod keys;
 pub(crate) mod manual;
 pub(crate) mod market;
+pub(crate) mod operation;
 pub(crate) mod proof;
 pub(crate) mod randomness;
 pub(crate) mod run;

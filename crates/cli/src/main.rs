@@ -30,7 +30,7 @@ use quorate_console::tell;
 use quorate_console::tls;
 use quorate_testbed::{bench, devnet, settle, sim};
 
-use args::{Cli, Command, ShardCommand};
+use args::{Cli, Command, MarketCommand, ShardCommand};
 
 fn main() -> ExitCode {
     let cli = Cli::read();
@@ -89,6 +89,9 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
             json,
         )),
         Command::Committee(command) => commands::committee::run(command, json),
+        Command::Market(MarketCommand::Show { genesis, all }) => {
+            commands::market::show(&genesis, all, &endpoint, json).await
+        }
         Command::Margin(command) => margin::run(command, &endpoint, json).await,
         Command::Settle(command) => settle::run(command, json),
         Command::Venue(args) => venue::run(args, json).await,

@@ -16,7 +16,7 @@ use quorate_settlement::Body;
 use quorate_types::FeedId;
 
 use crate::args::{MarginCommand, MarginExplainArgs, MarginSubject};
-use crate::commands::market::Market;
+use crate::commands::operation::Market;
 use crate::commands::transaction;
 
 use file::File;

@@ -2,6 +2,13 @@
 
 use anyhow::{anyhow, bail};
 
+/// Digits of a market's quote asset.
+pub const QUOTE_PLACES: usize = 6;
+/// Digits of prices and ratios.
+pub const PRICE_PLACES: usize = 8;
+/// Digits of the underlying in a lot.
+pub const LOT_PLACES: usize = 6;
+
 /// `text` as a whole number of units of `10^-places`. More digits than that are refused, not rounded.
 pub fn parse(text: &str, places: usize) -> anyhow::Result<i128> {
     let (negative, digits) = match text.strip_prefix('-') {
@@ -29,6 +36,18 @@ pub fn show(units: i128, places: usize) -> String {
     let (whole, fraction) = digits.split_at(digits.len() - places);
     let fraction = fraction.trim_end_matches('0');
     format!("{sign}{whole}.{fraction:0<2}")
+}
+
+/// A price in 1e-8 quote.
+#[must_use]
+pub fn price(price: i64) -> String {
+    show(i128::from(price), PRICE_PLACES)
+}
+
+/// An amount in quote atoms.
+#[must_use]
+pub fn quote(atoms: i128) -> String {
+    show(atoms, QUOTE_PLACES)
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Facts on standard output: JSON for programs, aligned text for people.
 
 use std::io::Write;
-use std::path::{Path, PathBuf, absolute};
+use std::path::{Path, PathBuf, absolute, is_separator};
 
 use anyhow::{Context, anyhow};
 use quorate_files::keystore::Keystore;
@@ -61,6 +61,24 @@ pub fn require_writable<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Res
         return Err(Failure::new(Kind::File, error));
     }
     Ok(())
+}
+
+/// Fails before what is long or cannot be undone, unless a new file can have this name.
+pub fn require_new(path: &Path) -> Result<(), Failure> {
+    let folder = path.parent().filter(|it| !it.as_os_str().is_empty());
+    let name = path.display();
+    let error = match folder {
+        _ if path.exists() => anyhow!("{name} is there already: name a new file"),
+        _ if name.to_string().ends_with(is_separator) => anyhow!("{name} is no name of a file"),
+        Some(folder) if !folder.is_dir() => {
+            anyhow!(
+                "cannot write {name}: there is no directory {}",
+                folder.display()
+            )
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::new(Kind::File, error))
 }
 
 /// Fails if a picture would be written over the file that it is of.
@@ -131,7 +149,16 @@ pub fn short_cause(error: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{CAUSE_CHARS_MAX, grouped, short_cause};
+    use super::{CAUSE_CHARS_MAX, grouped, require_new, short_cause};
+
+    #[test]
+    fn a_new_file_needs_a_free_name_in_a_directory() {
+        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+        require_new(&folder.join("new")).unwrap();
+        for name in ["Cargo.toml", "new/", "new/file"] {
+            assert!(require_new(&folder.join(name)).is_err(), "{name}");
+        }
+    }
 
     #[test]
     fn thousands_stand_apart() {

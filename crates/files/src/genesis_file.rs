@@ -28,6 +28,7 @@ use beacon::BeaconDocument;
 pub use error::GenesisFileError;
 pub use ethereum::EthereumSettings;
 use market::MarketDocument;
+pub use market::ParametersDocument;
 use network::ShardDocument;
 pub(crate) use plan::PlanDocument;
 

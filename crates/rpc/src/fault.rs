@@ -369,7 +369,7 @@ impl Fault {
     /// The chain keeps no accounts.
     #[must_use]
     pub fn no_ledger() -> Self {
-        let message = "this chain keeps no accounts of payments: it is a beacon, executes nothing, or is a market, whose settlement service proves its accounts";
+        let message = "this chain keeps no accounts of payments: it is a beacon, executes nothing, or is a market, whose settlement service proves its accounts (`quorate account show`)";
         Self::new(Code::FailedPrecondition, ErrorReason::NoLedger, message)
     }
 

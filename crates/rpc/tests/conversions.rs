@@ -246,6 +246,7 @@ fn clients_can_take_the_largest_answers() {
         validators: vec![validator; VALIDATORS_MAX as usize],
         operators: vec![operator; VALIDATORS_MAX as usize],
         ejected: vec![key(); VALIDATORS_MAX as usize],
+        due_height: Some(u64::MAX),
     };
     assert!(beacon.encoded_len() <= USUAL_BYTES);
 }

@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use quorate_types::{
-    Certificate, EncryptionKey, EpochOrigin, EpochRecord, Hash32, IdentityKey, Placement,
+    Certificate, EncryptionKey, EpochOrigin, EpochRecord, Hash32, Height, IdentityKey, Placement,
     RulesNumber, ShardId, epoch_seed,
 };
 
@@ -24,6 +24,19 @@ use crate::tests::Mutation;
 pub(super) const TURNS_FROM: RulesNumber = RulesNumber(2);
 
 impl Beacon {
+    /// The height at which the registry is to be frozen, or once committees are drawn, the record is issued at the latest.
+    /// None while the seed is waited for.
+    #[must_use]
+    pub const fn due_at(&self) -> Option<Height> {
+        let rules = &self.state.parameters.rules;
+        let (since, length) = match &self.state.turn {
+            Turn::Resting => (self.state.record.origin.height, rules.epoch_length),
+            Turn::Frozen(_) => return None,
+            Turn::Drawn(drawn) => (drawn.at, rules.turn_length),
+        };
+        Some(Height(since.0.saturating_add(length)))
+    }
+
     /// What is due because a height began.
     pub(super) fn pass_time(&mut self, effects: &mut Vec<Effect>) {
         match &self.state.turn {

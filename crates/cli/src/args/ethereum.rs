@@ -67,6 +67,9 @@ pub(crate) struct EthereumWithdrawArgs {
     /// The asset, of those that the vault lists: it cannot pay others.
     #[arg(long, default_value = "0", value_parser = asset_id)]
     pub(crate) asset: AssetId,
+    /// An execution node of Ethereum's, which is asked first whether the vault lists the asset. Without it nothing checks that.
+    #[arg(long, value_name = "URL")]
+    pub(crate) execution: Option<String>,
     /// How many atoms.
     #[arg(long, value_parser = some_atoms)]
     pub(crate) amount: u128,

@@ -1,148 +1,96 @@
-//! What owners ask of a market, in operations that they sign.
+//! `quorate market show`.
 
-mod rejection;
+mod shown;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::tell;
+use quorate_console::output;
 use quorate_console::trust::Trust;
-use quorate_settlement::{Account, Body, BudgetKey, Operation, SignedOperation, Signer};
-use quorate_types::{AccountId, Decode, DomainTag, Encode, EntryKey, Round, TransactionId};
+use quorate_settlement::{Clock, Instrument, Life, ParameterState};
+use quorate_types::{Decode, EntryKey};
 
-use super::account::meant_by_key;
-use super::entry::entry;
-use super::run::Stop;
-use super::transaction::{self, Handed, Shown, Signed, Standing, Witnesses, dependencies};
-use crate::args::{SigningArgs, TrustArgs};
-use rejection::{Other, Seen};
+use super::entry::{entries, instruments};
+use shown::{Shown, ShownAsset, ShownFeed, ShownInstrument, ShownNext};
 
-/// A market, as one of its validators proves it.
-pub(crate) struct Market {
-    pub(crate) client: Client,
-    trust: Trust,
+pub(crate) async fn show(
+    path: &Path,
+    all: bool,
+    endpoint: &str,
+    json: bool,
+) -> Result<(), Failure> {
+    let client = Client::connect(endpoint).await?;
+    let (trust, genesis) = Trust::with_genesis(Some(path), &client).await?;
+    let market = genesis.and_then(|genesis| genesis.market);
+    let market = market
+        .with_context(|| format!("{} is not the genesis file of a market", path.display()))
+        .or_fail(Kind::File)?;
+    let header = trust.verify_own(Some(&client.certificate(None).await?))?;
+    // After the certificate: the list is of a newer state then, which has every instrument of this one.
+    let listed = instruments(&client).await?;
+    let marks: BTreeMap<_, _> = listed.iter().map(|it| (it.id, it.mark)).collect();
+
+    let collateral = market.collateral.iter().map(|it| it.asset);
+    let assets: Vec<_> = [market.quote].into_iter().chain(collateral).collect();
+    let mut keys = vec![EntryKey::Clock, EntryKey::Parameters];
+    keys.extend(assets.iter().copied().map(EntryKey::Asset));
+    keys.extend(market.feeds.iter().map(|feed| EntryKey::Feed(feed.id)));
+    keys.extend(marks.keys().copied().map(EntryKey::Instrument));
+    let state = State(entries(&client, &header, keys).await?.into_iter().collect());
+
+    let clock: Clock = state.require(EntryKey::Clock)?;
+    let parameters: ParameterState = state.require(EntryKey::Parameters)?;
+    let mut shown = Shown {
+        height: header.header().height.0,
+        round: clock.round.0,
+        time_ms: clock.now_ms,
+        trusted: trust.source.clone(),
+        feeds: Vec::new(),
+        instruments: Vec::new(),
+        paid_out: 0,
+        assets: Vec::new(),
+        parameters: (&parameters.current).into(),
+        next: parameters.next.map(|(epoch, next)| ShownNext {
+            epoch: epoch.0,
+            parameters: (&next).into(),
+        }),
+    };
+    for id in market.feeds.iter().map(|feed| feed.id) {
+        let feed = state.require(EntryKey::Feed(id))?;
+        shown.feeds.push(ShownFeed::new(id, &feed, clock.now_ms));
+    }
+    for id in assets {
+        let asset = state.require(EntryKey::Asset(id))?;
+        shown.assets.push(ShownAsset::new(id, &asset));
+    }
+    for (id, mark) in marks {
+        match state.get::<Instrument>(EntryKey::Instrument(id))? {
+            // Listed above this height.
+            None => {}
+            Some(it) if it.life == Life::Purged && !all => shown.paid_out += 1,
+            Some(it) => shown.instruments.push(ShownInstrument::new(id, &it, mark)),
+        }
+    }
+    output::print(json, &shown, Shown::text)?;
+    Ok(())
 }
 
-impl Market {
-    pub(crate) async fn look(endpoint: &str, trust: &TrustArgs) -> Result<Self, Failure> {
-        let client = Client::connect(endpoint).await?;
-        let trust = Trust::establish(trust.genesis.as_deref(), &client).await?;
-        Ok(Self { client, trust })
+/// Entries that are proved at one height.
+struct State(BTreeMap<EntryKey, Vec<u8>>);
+
+impl State {
+    fn get<T: Decode>(&self, key: EntryKey) -> Result<Option<T>, Failure> {
+        let value = self.0.get(&key).map(|bytes| T::from_bytes(bytes));
+        value.transpose().or_fail(Kind::Endpoint)
     }
 
-    /// What it keeps under a key.
-    pub(crate) async fn entry<T: Decode>(&self, key: &EntryKey) -> Result<Option<T>, Failure> {
-        let entry = entry(&self.client, &self.trust, key, None).await?;
-        let entry = entry.with_context(|| format!("{} runs no market", self.client.endpoint()));
-        Ok(entry.or_fail(Kind::Endpoint)?.value)
-    }
-
-    /// Signs an operation for the owner of an account, hands it in, and says how far it has come, as far as is wanted.
-    pub(crate) async fn carry_out(
-        &self,
-        body: Body,
-        from_key: &Path,
-        signing: &SigningArgs,
-    ) -> Result<Shown, Failure> {
-        let owner = transaction::open(from_key, signing)?;
-        let account = AccountId::derive(&owner.public(), signing.sub);
-        let witnesses = Witnesses::look(signing, &self.trust, &self.client).await?;
-        let sequence = match signing.sequence {
-            Some(sequence) => sequence,
-            None => {
-                let held: Option<Account> = self.entry(&EntryKey::Account(account)).await?;
-                held.map_or(0, |held| held.next_sequence(signing.lane))
-            }
-        };
-        let operation = Operation {
-            chain: self.trust.key.chain(),
-            shard: self.trust.key.shard(),
-            signers: vec![Signer {
-                account,
-                lane: signing.lane,
-                sequence,
-            }],
-            dependencies: dependencies(signing),
-            valid_until_round: Round(u64::MAX),
-            max_fee: signing.max_fee,
-            body,
-        };
-        let id = operation.id();
-        let signed = SignedOperation {
-            signatures: vec![owner.sign(DomainTag::SettlementSignature, &id.0)],
-            operation,
-        };
-        let handed = Handed {
-            client: &self.client,
-            signed: &Signed {
-                id: TransactionId(id.0),
-                bytes: signed.to_bytes(),
-                account,
-                lane: signing.lane,
-                sequence,
-                opens: None,
-                is_operation: true,
-            },
-            signing,
-        };
-        let mut stop = Stop::watch(false)?;
-        let settled = transaction::settle(&handed, &self.trust, witnesses.as_ref(), &mut stop);
-        let body = &signed.operation.body;
-        match settled.await {
-            Err(failure) if failure.kind() == Kind::Rejected => {
-                // Who cannot read the state knows the code at least.
-                Err(match self.seen(account, body).await {
-                    Ok(seen) => seen.explain(failure, body, from_key),
-                    Err(_) => failure,
-                })
-            }
-            Err(failure) => Err(failure),
-            Ok(mut shown) => {
-                if let Some(height) = shown.certified_at() {
-                    let asked = Standing::after(&self.client, &self.trust, account, body, height);
-                    // It has happened, whatever comes of this.
-                    tokio::select! {
-                        biased;
-                        standing = asked => match standing {
-                            Ok(standing) => shown.standing = standing,
-                            Err(failure) => tell!("warning: what came of it is not shown: {failure}"),
-                        },
-                        _ = stop.asked() => {}
-                    }
-                }
-                Ok(shown)
-            }
-        }
-    }
-
-    async fn seen(&self, id: AccountId, body: &Body) -> Result<Seen, Failure> {
-        let account = async |id| self.entry::<Account>(&EntryKey::Account(id)).await;
-        let (other, feed) = match *body {
-            Body::Transfer { to, .. } => (Some(to), None),
-            Body::CancelOrders { venue, .. } => (Some(venue), None),
-            Body::GrantBudget { venue, feed, .. } | Body::RevokeBudget { venue, feed } => {
-                (Some(venue), Some(feed))
-            }
-            _ => (None, None),
-        };
-        let mut seen = Seen::new(id, account(id).await?);
-        let Some(other) = other else { return Ok(seen) };
-        if account(other).await?.is_none() {
-            let owned = meant_by_key(other);
-            seen.other = account(owned)
-                .await?
-                .map_or(Other::Absent, |_| Other::Owns(owned));
-        } else if let Some(feed) = feed {
-            let (account, venue) = (id, other);
-            let key = BudgetKey {
-                account,
-                venue,
-                feed,
-            };
-            seen.line = self.entry(&EntryKey::Budget(key)).await?;
-        }
-        Ok(seen)
+    /// One that a market has from its genesis on.
+    fn require<T: Decode>(&self, key: EntryKey) -> Result<T, Failure> {
+        self.get(key)?
+            .with_context(|| format!("the market's state has no entry {key:?}"))
+            .or_fail(Kind::Endpoint)
     }
 }

@@ -8,7 +8,7 @@ use quorate_files::keystore::{Keystore, PublicKey};
 use quorate_settlement::{Account, Body};
 use quorate_types::{AccountId, EntryKey, IdentityKey};
 
-use super::market::Market;
+use super::operation::Market;
 use super::transaction;
 use crate::args::TransactionCommand;
 

@@ -39,6 +39,9 @@ struct Listed {
     epoch: u64,
     /// Where the turn to the next one is: `resting`, `frozen` or `drawn`.
     phase: &'static str,
+    /// The height at which the draw is due, or the record that follows it at the latest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    due_height: Option<u64>,
     height: u64,
     validators: Vec<ListedValidator>,
     /// Those that were ejected for what they signed.
@@ -80,6 +83,7 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
         network: network.id().to_hex(),
         epoch: state.record.record().epoch.0,
         phase: phase_name(told.phase()),
+        due_height: told.due_height,
         height: state.certificate.header.height.0,
         validators: validators.collect(),
         ejected: told.ejected.iter().map(hex::encode).collect(),
@@ -98,7 +102,10 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
         let head = [
             ("network", listed.network.clone()),
             ("epoch", epoch),
-            ("next one", listed.phase.to_owned()),
+            (
+                "next one",
+                next_one(told.phase(), listed.due_height, listed.height),
+            ),
             (
                 "verified",
                 "the epoch; the rest is this validator's word".to_owned(),
@@ -114,6 +121,19 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
         format!("{}{table}\n{awaited}{ejected}{stopped}", output::list(head))
     })?;
     Ok(())
+}
+
+/// Where the turn to the next epoch is, and until when.
+fn next_one(phase: TurnPhase, due: Option<u64>, height: u64) -> String {
+    let name = phase_name(phase);
+    match (phase, due) {
+        (TurnPhase::Resting, Some(due)) if due <= height => format!(
+            "{name}; the draw is overdue since height {due}, for too few validators are registered: `quorate validator join`"
+        ),
+        (TurnPhase::Resting, Some(due)) => format!("{name}; the draw is due at height {due}"),
+        (TurnPhase::Drawn, Some(due)) => format!("{name}; it begins by height {due}"),
+        _ => name.to_owned(),
+    }
 }
 
 fn numbers(shards: &[u32]) -> String {
@@ -225,4 +245,17 @@ fn print(changed: &Changed, json: bool) -> Result<(), Failure> {
         ])
     })?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_draw_that_has_not_come_at_its_height_lacks_validators() {
+        let resting = |height| next_one(TurnPhase::Resting, Some(100), height);
+        assert_eq!(resting(99), "resting; the draw is due at height 100");
+        assert!(resting(100).contains("too few validators"));
+        assert_eq!(next_one(TurnPhase::Resting, None, 100), "resting");
+    }
 }

@@ -188,6 +188,14 @@ impl ExecutionNode {
         Ok(low.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
     }
 
+    /// Whether the vault has a token for an asset now, in the mapping that stands fourth in its storage.
+    pub(super) async fn lists(&self, asset: AssetId) -> anyhow::Result<bool> {
+        let place = keccak256(&[&[0; 28], &asset.0.to_be_bytes(), &[0; 31], &[3]]);
+        let params = json!([format!("0x{}", self.vault), format!("0x{place}"), "latest"]);
+        let token: Hex<32> = self.call("eth_getStorageAt", params).await?;
+        Ok(token.0 != [0; 32])
+    }
+
     /// A deposit, as the vault told of it.
     pub(super) async fn deposit(&self, number: u64, blocks: (u64, u64)) -> anyhow::Result<Deposit> {
         let event = keccak256(&[b"Deposited(uint64,bytes32,uint32,uint32,uint128)"]);

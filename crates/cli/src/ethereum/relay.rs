@@ -12,7 +12,8 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_ethereum::api::{LightClientUpdate, SyncCommittee};
 use quorate_ethereum::{BeaconHeader, Client as Known};
 use quorate_files::config::Log;
-use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
+use quorate_rpc::submit::v1::{SubmitTransactionRequest, SubmitTransactionResponse, WaitFor};
+use quorate_rpc::types::v1::receipt::Outcome;
 use quorate_settlement::{Body, Ethereum, SignedOperation};
 use quorate_types::{ChainId, Encode, EthereumForks, ShardId};
 use tracing::{info, warn};
@@ -113,7 +114,7 @@ impl Carrier {
         let update = news.to_update(forks, committee).or_fail(Kind::Endpoint)?;
         let (slot, absent) = (update.finalized.slot, update.committee.absent.len());
         let body = Body::EthereumUpdate(Box::new(update));
-        if self.submit(before, body).await? {
+        if self.submit(before, body).await?.is_some() {
             info!(slot, absent, "final");
         }
         Ok(())
@@ -129,9 +130,21 @@ impl Carrier {
         let proof = found.await.or_fail(Kind::Endpoint)?;
         let deposit = proof.deposit;
         let body = Body::EthereumDeposit(Box::new(proof));
-        if self.submit(before, body).await? {
-            let (account, asset, atoms) = (deposit.account(), deposit.asset, deposit.amount);
-            info!(number, %account, %asset, %atoms, "credited");
+        let Some(answer) = self.submit(before, body).await? else {
+            return Ok(());
+        };
+        let (account, asset, atoms) = (deposit.account(), deposit.asset, deposit.amount);
+        let receipt = answer.outcome.and_then(|outcome| outcome.receipt);
+        match receipt.and_then(|receipt| receipt.outcome) {
+            Some(Outcome::MarketApplied(applied)) if applied.deltas.is_empty() && atoms > 0 => {
+                warn!(
+                    number, %account, %asset, %atoms,
+                    "credited to nobody: the market has no such asset, or no room for so much. It stays in the vault"
+                );
+            }
+            Some(Outcome::MarketApplied(_)) => info!(number, %account, %asset, %atoms, "credited"),
+            // Another relayer's was ordered first.
+            _ => {}
         }
         Ok(())
     }
@@ -181,8 +194,12 @@ impl Carrier {
         )))
     }
 
-    /// Hands in what nobody signs, and waits until it is certified. Whether it did something: another relayer may have been quicker.
-    async fn submit(&self, before: &Known, body: Body) -> Result<bool, Failure> {
+    /// Hands in what nobody signs, and waits until it is certified. No answer if another relayer was quicker.
+    async fn submit(
+        &self,
+        before: &Known,
+        body: Body,
+    ) -> Result<Option<SubmitTransactionResponse>, Failure> {
         let info = self.market.info().await?;
         let chain = <[u8; 32]>::try_from(&*info.chain_id).ok();
         let chain = chain.ok_or_else(|| self.market.incomplete("chain id"))?;
@@ -193,10 +210,10 @@ impl Carrier {
         };
         let mut submit = self.market.submit();
         let answer = submit.submit_transaction(within(request, DEADLINE)).await;
-        let refusal = answer.err().map(|status| self.market.refused(&status));
         if known(&self.market).await?.client != *before {
-            return Ok(refusal.is_none());
+            return Ok(answer.ok().map(tonic::Response::into_inner));
         }
+        let refusal = answer.err().map(|status| self.market.refused(&status));
         Err(refusal.unwrap_or_else(|| {
             let error =
                 anyhow!("the market ordered what Ethereum's nodes say, and it changed nothing");

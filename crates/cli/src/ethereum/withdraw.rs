@@ -8,12 +8,13 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, shell};
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_settlement::{Body, Ethereum};
-use quorate_types::{EntryKey, EthereumAddress, Hash32, TransactionId};
+use quorate_types::{AssetId, EntryKey, EthereumAddress, Hash32, TransactionId};
 use serde::Serialize;
 
+use super::nodes::ExecutionNode;
 use super::status::NO_VAULT;
 use crate::args::{BeaconKeyArgs, EthereumWithdrawArgs, ProofGetArgs, Wait};
-use crate::commands::market::Market;
+use crate::commands::operation::Market;
 use crate::commands::run::Stop;
 use crate::commands::{proof, transaction};
 
@@ -38,6 +39,7 @@ pub(super) async fn run(
         from_key,
         to,
         asset,
+        execution,
         amount,
         out,
         signing,
@@ -47,15 +49,7 @@ pub(super) async fn run(
             let error = anyhow!("--out needs --wait certified: there is no proof before");
             return Err(Failure::new(Kind::Usage, error));
         }
-        if out.exists() {
-            let error = anyhow!("{} is there already: name a new file", out.display());
-            return Err(Failure::new(Kind::File, error));
-        }
-        let directory = out.parent().filter(|it| !it.as_os_str().is_empty());
-        if let Some(directory) = directory.filter(|it| !it.is_dir()) {
-            let error = anyhow!("--out: there is no directory {}", directory.display());
-            return Err(Failure::new(Kind::File, error));
-        }
+        output::require_new(out)?;
     }
     let market = Market::look(endpoint, &signing.trust).await?;
     let ethereum: Option<Ethereum> = market.entry(&EntryKey::Ethereum).await?;
@@ -63,6 +57,9 @@ pub(super) async fn run(
     if vault == *to {
         let error = anyhow!("0x{to} is the vault itself: nobody could ever take it out again");
         return Err(Failure::new(Kind::Usage, error));
+    }
+    if let Some(url) = execution {
+        require_listed(url, vault, *asset).await?;
     }
     let body = Body::Withdraw {
         asset: *asset,
@@ -96,8 +93,23 @@ pub(super) async fn run(
         "transaction {} is handed in",
         withdrawn.operation.transaction
     );
-    output::print(json, &withdrawn, text).map_err(|error| error.context(unprinted))?;
+    let unchecked = execution.is_none().then_some(*asset);
+    let printed = output::print(json, &withdrawn, |it| text(it, unchecked));
+    printed.map_err(|error| error.context(unprinted))?;
     Ok(())
+}
+
+/// The market debits any asset, and the vault pays only those that it lists.
+async fn require_listed(url: &str, vault: EthereumAddress, asset: AssetId) -> Result<(), Failure> {
+    let node = ExecutionNode::new(url, vault).or_fail(Kind::Usage)?;
+    let listed = node.lists(asset).await.context("nothing is withdrawn");
+    if listed.or_fail(Kind::Endpoint)? {
+        return Ok(());
+    }
+    let error = anyhow!(
+        "nothing is withdrawn: the vault 0x{vault} does not list asset {asset}, or --execution is a node of another network"
+    );
+    Err(Failure::new(Kind::Usage, error))
 }
 
 /// An address as the market has it: behind zeros.
@@ -129,7 +141,8 @@ fn unproved(failure: Failure, transaction: &str, out: &Path, endpoint: &str) -> 
         .advise(format!("The proof, for the vault:\n  {command}"))
 }
 
-fn text(withdrawn: &Withdrawn) -> String {
+/// `unchecked` is the asset, unless the vault is known to list it.
+fn text(withdrawn: &Withdrawn, unchecked: Option<AssetId>) -> String {
     let Withdrawn {
         operation,
         vault,
@@ -140,8 +153,10 @@ fn text(withdrawn: &Withdrawn) -> String {
         let id = &operation.transaction;
         format!("to be fetched: quorate proof get receipt {id} --out FILE")
     });
+    let unless = unchecked.map(|asset| format!(", if it lists asset {asset}"));
+    let unless = unless.unwrap_or_default();
     format!(
-        "{}proof        {proof}\npays         {to}, as soon as the vault {vault} has the proof\n",
+        "{}proof        {proof}\npays         {to}, as soon as the vault {vault} has the proof{unless}\n",
         transaction::text(operation)
     )
 }

@@ -1,11 +1,12 @@
 //! The margin of an account of a running market, as a validator explains it.
 
 use anyhow::Context;
-use quorate_console::client::{Client, DEADLINE, within};
+use quorate_console::client::{Client, DEADLINE, array, within};
+use quorate_console::decimal::{price, quote};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_rpc::settlement::v1::{
-    FeedMargin, GetEntryRequest, GetMarginRequest, GetMarginResponse, PendingOperation,
+    CreditLine, FeedMargin, GetEntryRequest, GetMarginRequest, GetMarginResponse, PendingOperation,
     PositionMargin, Scenario,
 };
 use quorate_rpc::types::v1::Verdict;
@@ -15,7 +16,7 @@ use quorate_types::{AccountId, Decode, Encode, EntryKey, FeedId};
 
 use super::plot::{self, Figure, Point};
 use super::shown::{
-    Facts, FeedFacts, OperationFacts, PartFacts, PositionFacts, ScenarioFacts, price, quote,
+    Facts, FeedFacts, LineFacts, OperationFacts, PartFacts, PositionFacts, ScenarioFacts,
 };
 
 /// Collateral stands under its asset's number with this bit set.
@@ -84,6 +85,7 @@ fn read(answer: &GetMarginResponse) -> anyhow::Result<(Facts, String)> {
         loose: quote(atoms(&answer.loose_atoms)?),
         add_on: quote(atoms(&answer.add_on_atoms)?),
         lines: Some(quote(atoms(&answer.lines_atoms)?)),
+        granted: all(&answer.lines, line_facts)?,
         feeds: all(&answer.feeds, |feed| feed_facts(feed, &answer.operations))?,
         operations: all(&answer.operations, operation_facts)?,
     };
@@ -110,6 +112,15 @@ fn feed_facts(feed: &FeedMargin, pending: &[PendingOperation]) -> anyhow::Result
                 value: quote(atoms(&part.value_atoms)?),
             })
         })?,
+    })
+}
+
+fn line_facts(line: &CreditLine) -> anyhow::Result<LineFacts> {
+    Ok(LineFacts {
+        venue: AccountId(array(&line.venue_id, "venue")?).to_hex(),
+        feed: line.feed(),
+        granted: quote(atoms(&line.granted_atoms)?),
+        ends_round: line.ends_round,
     })
 }
 

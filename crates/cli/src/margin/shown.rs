@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 
-use quorate_console::decimal;
+use quorate_console::decimal::{self, price, quote};
 use quorate_console::output;
 use quorate_margin::{FeedExplanation, Verdict};
 use serde::Serialize;
 
-use super::situation::{PRICE_PLACES, QUOTE_PLACES, Situation};
+use super::situation::Situation;
 
 /// What `explain` found. Amounts are decimal numbers of the quote asset.
 #[derive(Debug, Serialize)]
@@ -26,8 +26,21 @@ pub(super) struct Facts {
     /// What lines of credit take from R, on a running market.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) lines: Option<String>,
+    /// Each of them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) granted: Vec<LineFacts>,
     pub(super) feeds: Vec<FeedFacts>,
     pub(super) operations: Vec<OperationFacts>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct LineFacts {
+    pub(super) venue: String,
+    pub(super) feed: u32,
+    pub(super) granted: String,
+    /// The round from which a line that is revoked is gone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) ends_round: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
@@ -104,6 +117,7 @@ impl Facts {
             loose: quote(of.loose),
             add_on: quote(of.add_on),
             lines: None,
+            granted: Vec::new(),
             feeds: feeds.collect::<anyhow::Result<_>>()?,
             operations: operations.collect(),
         })
@@ -146,6 +160,20 @@ impl Facts {
             let head = ["pending", "certified", "moves M by at least", "at most"];
             let _ = write!(text, "\n{}\n", output::table(head, rows));
         }
+        if !self.granted.is_empty() {
+            let rows = self.granted.iter().map(|of| {
+                let ends = of.ends_round.map(|round| format!("at round {round}"));
+                let ends = ends.unwrap_or_else(|| "when revoked".into());
+                [
+                    of.venue.clone(),
+                    of.feed.to_string(),
+                    of.granted.clone(),
+                    ends,
+                ]
+            });
+            let head = ["line of credit to", "feed", "granted", "ends"];
+            let _ = write!(text, "\n{}\n", output::table(head, rows));
+        }
         text
     }
 
@@ -178,7 +206,7 @@ impl FeedFacts {
         let scenario = |(scenario, (settled, pending)): (usize, &(i128, i128))| {
             let (price, volatility_factor) = feed.scenario(scenario)?;
             Ok(ScenarioFacts {
-                price: self::price(price),
+                price: decimal::price(price),
                 volatility_factor,
                 settled: quote(*settled),
                 pending: quote(*pending),
@@ -227,14 +255,4 @@ impl FeedFacts {
             let _ = writeln!(text, "{}", output::table(head, rows));
         }
     }
-}
-
-/// A price in 1e-8 quote.
-pub(super) fn price(price: i64) -> String {
-    decimal::show(i128::from(price), PRICE_PLACES)
-}
-
-/// An amount in quote atoms.
-pub(super) fn quote(atoms: i128) -> String {
-    decimal::show(atoms, QUOTE_PLACES)
 }

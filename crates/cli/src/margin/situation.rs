@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, anyhow, bail};
-use quorate_console::decimal;
+use quorate_console::decimal::{self, LOT_PLACES, PRICE_PLACES, QUOTE_PLACES};
 use quorate_margin::{
     AddOn, ArrayError, Change, Contract, Curve, Explanation, Grid, Lane, Market, PRICE_LIMIT,
     Portfolio, REACH, RiskArray, Row, SLICE_MS, ScenarioTable, Svi, SviParameters, Terms,
@@ -13,11 +13,6 @@ use quorate_margin::{
 use quorate_types::{FeedId, InstrumentId};
 
 use super::file::{self, File, Kind};
-
-/// Digits of the quote asset, of prices and ratios, and of the underlying in a lot.
-pub(super) const QUOTE_PLACES: usize = 6;
-pub(super) const PRICE_PLACES: usize = 8;
-const LOT_PLACES: usize = 6;
 
 /// Everything that the file says, in the library's terms. Feeds and instruments are numbered as they stand in the file.
 pub(super) struct Situation {

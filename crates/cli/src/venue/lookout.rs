@@ -4,18 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::anyhow;
-use futures_util::{StreamExt, TryStreamExt, stream};
-use quorate_console::client::{Client, DEADLINE, within};
+use quorate_console::client::Client;
 use quorate_console::epoch;
 use quorate_console::failure::{Failure, Kind};
-use quorate_console::trust::{Trust, unverified};
-use quorate_light::VerifiedHeader;
+use quorate_console::trust::Trust;
 use quorate_node::time::unix_millis;
-use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
-use quorate_rpc::settlement::v1::{GetEntryRequest, ListInstrumentsRequest};
 use quorate_types::{
-    AccountId, BudgetKey, Encode, EntryKey, Epoch, FeedId, Genesis, Height, InstrumentId, Losses,
-    OrdersKey,
+    AccountId, BudgetKey, EntryKey, Epoch, FeedId, Genesis, Height, Losses, OrdersKey,
 };
 use quorate_venue::limits::VIEW_LIFE_MS;
 use quorate_venue::{At, View};
@@ -25,17 +20,12 @@ use tokio::time::timeout;
 use super::desk::Input;
 use super::endpoints::{Endpoints, whole};
 use super::watched::Watched;
+use crate::commands::entry::{entries, instruments};
 
 /// How long prices and lines may be out of date when nothing is heard of them.
 const EVERY: Duration = Duration::from_secs(1);
 /// How old a validator's heights may be, and for how long it may show older ones or none: the next is asked before the venue stops matching.
 pub(super) const PATIENCE: Duration = Duration::from_millis(VIEW_LIFE_MS / 2);
-/// Entries that are asked for at the same time.
-const AT_ONCE: usize = 64;
-/// Instruments of one page.
-const PAGE: u32 = 1_000;
-/// Far more pages than a market has instruments for.
-const PAGES_MAX: usize = 64;
 
 pub(super) struct Lookout {
     pub(super) endpoints: Endpoints,
@@ -89,13 +79,11 @@ impl Lookout {
         }
         let losses = whole(self.losses(&client, at.epoch)).await?;
         let keys = whole(self.keys(&client)).await?;
-        let read = |key| read(&client, &header, key);
-        let entries = stream::iter(keys).map(read).buffer_unordered(AT_ONCE);
-        let entries: Vec<_> = whole(entries.try_collect()).await?;
+        let entries = whole(entries(&client, &header, keys)).await?;
         let view = View {
             at,
             losses,
-            entries: entries.into_iter().flatten().collect(),
+            entries,
         };
         Ok((view, header.header().timestamp_ms))
     }
@@ -123,12 +111,8 @@ impl Lookout {
         let assets = self.genesis.assets.iter();
         keys.extend(assets.map(|asset| EntryKey::Asset(asset.id)));
         keys.extend(feeds.iter().copied().map(EntryKey::Feed));
-        keys.extend(
-            instruments(client)
-                .await?
-                .into_iter()
-                .map(EntryKey::Instrument),
-        );
+        let listed = instruments(client).await?;
+        keys.extend(listed.iter().map(|it| EntryKey::Instrument(it.id)));
         keys.push(EntryKey::Account(self.venue));
         let venue = self.venue;
         for account in self
@@ -161,53 +145,6 @@ fn note(endpoints: &mut Endpoints, is_newer: bool, age: Duration) -> Result<(), 
         return endpoints.note(false, &what);
     }
     endpoints.note(is_newer, "newer height")
-}
-
-async fn instruments(client: &Client) -> Result<Vec<InstrumentId>, Failure> {
-    let mut service = SettlementServiceClient::new(client.channel());
-    let (mut all, mut page_token) = (Vec::new(), bytes::Bytes::new());
-    for _ in 0..PAGES_MAX {
-        let request = ListInstrumentsRequest {
-            page_size: PAGE,
-            page_token,
-        };
-        let answer = service.list_instruments(within(request, DEADLINE)).await;
-        let answer = answer
-            .map_err(|status| client.refused(&status))?
-            .into_inner();
-        let ids = answer.instruments.iter();
-        let ids = ids.take(PAGE as usize);
-        all.extend(ids.filter_map(|of| of.instrument.map(InstrumentId)));
-        page_token = answer.next_page_token;
-        if page_token.is_empty() {
-            return Ok(all);
-        }
-    }
-    Err(client.incomplete("last page of instruments"))
-}
-
-/// An entry at a header's height, if there is one; proved either way.
-async fn read(
-    client: &Client,
-    header: &VerifiedHeader,
-    key: EntryKey,
-) -> Result<Option<(EntryKey, Vec<u8>)>, Failure> {
-    let request = GetEntryRequest {
-        key: key.to_bytes().into(),
-        height: Some(header.header().height.0),
-    };
-    let mut service = SettlementServiceClient::new(client.channel());
-    let answer = service.get_entry(within(request, DEADLINE)).await;
-    let answer = answer
-        .map_err(|status| client.refused(&status))?
-        .into_inner();
-    let proof = answer.proof.ok_or_else(|| client.incomplete("proof"))?;
-    let verified = match &answer.value {
-        Some(value) => header.verify_entry(&key, value, &proof.canonical),
-        None => header.verify_absent_entry(&key, &proof.canonical),
-    };
-    verified.map_err(|error| unverified("entry", error))?;
-    Ok(answer.value.map(|value| (key, value.to_vec())))
 }
 
 #[cfg(test)]

@@ -170,6 +170,7 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let sits = |listed: &Value| {
         let validators = listed["validators"].as_array().unwrap().clone();
         assert_eq!(validators.len(), 5, "{listed}");
+        assert_eq!(listed["due_height"].is_u64(), listed["phase"] != "frozen");
         let mut found = validators.iter().filter(|it| it["identity"] == newcomer);
         found.next().unwrap()["shards"] == serde_json::json!([1, 2])
     };

@@ -1,5 +1,6 @@
 //! Deposits on an Ethereum that the test makes up reach a market through `quorate ethereum relay`.
 
+use std::fs::File;
 use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 
@@ -11,7 +12,7 @@ use quorate_rpc::settlement::v1::GetEntryRequest;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_settlement::Account;
 use quorate_settlement::simulation::{Keys, QUOTE};
-use quorate_types::{Decode, Encode, EntryKey, EthereumAddress, IdentityKey};
+use quorate_types::{AssetId, Decode, Encode, EntryKey, EthereumAddress, IdentityKey};
 use serde_json::Value;
 
 use crate::committee::{Committee, connect, finished, quorate, until};
@@ -79,10 +80,11 @@ async fn deposits_on_ethereum_reach_a_market() {
     let mut relay = quorate(&relay)
         .args(["--endpoint", &endpoint, "--exit-with-parent"])
         .stdin(Stdio::piped())
-        .stderr(Stdio::inherit())
+        .stderr(File::create(committee.path("relay.log")).unwrap())
         .spawn()
         .unwrap();
 
+    let relayed = || std::fs::read_to_string(committee.path("relay.log")).unwrap();
     let owner = IdentityKey([9; 32]);
     let status = || {
         let told = finished(&["--json", "ethereum", "status", "--endpoint", &endpoint]);
@@ -92,18 +94,26 @@ async fn deposits_on_ethereum_reach_a_market() {
     for round in 0..3_u64 {
         let slot = {
             let mut ethereum = ethereum.lock().unwrap();
+            ethereum.pay_in(owner, AssetId(77), 5);
             ethereum.pay_in(owner, QUOTE, 1_000 + u128::from(round));
             (0..5).for_each(|_| ethereum.end_epoch());
             ethereum.mock.final_slot()
         };
         let is_done = async || {
             let known = status();
-            known["deposits"] == round + 1 && known["final_slot"] == slot
+            known["deposits"] == 2 * (round + 1) && known["final_slot"] == slot
         };
-        until("the market has the deposit", || committee.log(0), is_done).await;
+        let logs = || committee.log(0) + &relayed();
+        until("the market has the deposits", logs, is_done).await;
     }
     relay.kill().unwrap();
     relay.wait().unwrap();
+    // What the market has no asset for is passed over, and no line says otherwise.
+    let log = relayed();
+    assert!(log.contains("credited to nobody"), "{log}");
+    for line in log.lines().filter(|line| line.contains("credited")) {
+        assert_eq!(line.contains("nobody"), line.contains("asset=77"), "{line}");
+    }
 
     let account = quorate_types::AccountId::derive(&owner, 0);
     let mut settlement = SettlementServiceClient::new(connect(endpoint).await.unwrap());

@@ -7,7 +7,7 @@ use quorate_rpc::settlement::v1::GetEntryRequest;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_settlement::{Cancels, OrdersKey};
 use quorate_types::{AccountId, Decode, Encode, EntryKey};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::committee::{connect, quorate, typed};
 use crate::layout::UNHURRIED;
@@ -66,6 +66,16 @@ impl Drop for Devnet {
     }
 }
 
+/// What the devnet's governance has listed, under the prices of its oracle.
+fn assert_shows_the_market(devnet: &Devnet) {
+    let (shown, _) = devnet.typed("quorate market show", 0);
+    assert_eq!(shown["instruments"][0]["kind"], "perpetual", "{shown}");
+    assert!(shown["instruments"][0]["mark"].is_string(), "{shown}");
+    assert!(shown["feeds"][0]["price"].is_string(), "{shown}");
+    assert_eq!(shown["assets"][0]["asset"], 1, "{shown}");
+    assert_eq!(shown["parameters"]["fee_ppm"], 200, "{shown}");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_moves_collateral_grants_cancels_and_revokes() {
     let devnet = Devnet::start();
@@ -79,6 +89,10 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
     let (_, flags) = devnet.grant.split_once(" grant ").unwrap();
     let (key, venue) = flags.split_once(" --venue ").unwrap();
     let (venue, account) = (&venue[..64], devnet.explain.rsplit(' ').next().unwrap());
+    let granted = || devnet.typed(&devnet.explain, 0).0["granted"].take();
+    let line = json!({ "venue": venue, "feed": 1, "granted": "400001.00" });
+    assert_eq!(granted(), json!([line]));
+    assert_shows_the_market(&devnet);
     let margin = |what: &str, code| {
         devnet
             .typed(&format!("quorate margin {what} {key}"), code)

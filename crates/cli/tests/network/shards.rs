@@ -109,6 +109,9 @@ async fn money_crosses_whoever_is_killed() {
     let paid: Value = serde_json::from_slice(&paid.stdout).unwrap();
     assert_eq!(paid["arrived"]["free"], (FUNDS + 1000).to_string());
     assert_eq!(paid["fee"]["atoms"], "1", "{paid}");
+    let posted = payment(&one, &two, 0).arg("--post").output().unwrap();
+    let story = String::from_utf8_lossy(&posted.stderr);
+    assert!(story.contains("has no market"), "{story}");
 
     let genesis = one.genesis_file();
     two.require_told_apart(1, (&genesis, 1));

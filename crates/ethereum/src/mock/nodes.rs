@@ -116,10 +116,15 @@ impl Nodes {
     fn execution(&self, question: &Value) -> Option<Value> {
         let params = &question["params"];
         let result = match question["method"].as_str()? {
-            "eth_getStorageAt" if params[1] == "0x0" => {
+            "eth_getStorageAt" => {
                 let account = EthereumAddress::from_hex(digits(&params[0])?)?;
-                let words = self.mock.stored(number(&params[2])?, &account);
-                json!(Hex(words.get(&Hash32::ZERO).map_or([0; 32], |word| word.0)))
+                let place = Hash32::from_hex(&format!("{:0>64}", digits(&params[1])?))?;
+                let slot = match params[2].as_str()? {
+                    "latest" => self.mock.final_slot(),
+                    _ => number(&params[2])?,
+                };
+                let words = self.mock.stored(slot, &account);
+                json!(Hex(words.get(&place).map_or([0; 32], |word| word.0)))
             }
             "eth_getLogs" => {
                 let topics = &params[0]["topics"];

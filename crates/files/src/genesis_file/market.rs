@@ -29,9 +29,10 @@ pub(super) struct MarketDocument {
 /// A document of a struct's own fields, and the conversions between the two.
 macro_rules! document {
     ($document:ident: $of:ident { $($field:ident: $type:ty),* $(,)? }) => {
-        #[derive(Serialize, Deserialize)]
+        /// Written with the names that a genesis file has for them.
+        #[derive(Debug, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields)]
-        struct $document { $($field: $type),* }
+        pub struct $document { $($field: $type),* }
 
         impl From<&$of> for $document {
             fn from(of: &$of) -> Self {

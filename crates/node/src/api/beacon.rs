@@ -155,6 +155,7 @@ fn describe(beacon: &Beacon) -> GetBeaconResponse {
             })
             .collect(),
         ejected: beacon.ejected().map(key).collect(),
+        due_height: beacon.due_at().map(|height| height.0),
     }
 }
 

@@ -29,6 +29,10 @@ pub struct GetBeaconResponse {
     /// Identity keys of validators that were ejected for what they signed, 32 bytes each, ascending; at most 10,000.
     #[prost(bytes = "bytes", repeated, tag = "8")]
     pub ejected: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// While resting, the beacon's height at which the next draw is due: it waits beyond that only while too few validators are
+    /// registered. While drawn, the height of the next record at the latest. Absent while frozen, and from older programs.
+    #[prost(uint64, optional, tag = "9")]
+    pub due_height: ::core::option::Option<u64>,
 }
 /// Request of GetDrawnSeats.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

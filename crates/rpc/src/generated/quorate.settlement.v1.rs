@@ -159,6 +159,25 @@ pub struct GetMarginResponse {
     /// Each pending operation, in the order of lanes and of operations in them.
     #[prost(message, repeated, tag = "9")]
     pub operations: ::prost::alloc::vec::Vec<PendingOperation>,
+    /// The lines of credit that the account has granted, ascending by venue and feed. Empty from older programs.
+    #[prost(message, repeated, tag = "10")]
+    pub lines: ::prost::alloc::vec::Vec<CreditLine>,
+}
+/// A line of credit to one venue on one feed.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CreditLine {
+    /// The venue's account, 32 bytes.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub venue_id: ::prost::bytes::Bytes,
+    /// The feed.
+    #[prost(uint32, optional, tag = "2")]
+    pub feed: ::core::option::Option<u32>,
+    /// All grants together, in quote atoms.
+    #[prost(string, tag = "3")]
+    pub granted_atoms: ::prost::alloc::string::String,
+    /// The round from which it is gone; absent unless it is revoked.
+    #[prost(uint64, optional, tag = "4")]
+    pub ends_round: ::core::option::Option<u64>,
 }
 /// What an account's margin on one feed is.
 #[derive(Clone, PartialEq, ::prost::Message)]

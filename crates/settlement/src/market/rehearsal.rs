@@ -13,7 +13,7 @@ use super::Market;
 use super::margin::{escrow_code, margin_code};
 use crate::applied::fills_of;
 use crate::authentic::Believing;
-use crate::entity::{BudgetKey, Doubt};
+use crate::entity::{Budget, BudgetKey, Doubt};
 use crate::limits::INSTRUMENT_ID_MAX;
 use crate::operation::{Body, Fill, Operation, SignedOperation, Signer};
 use crate::prepared::Prepared;
@@ -39,6 +39,8 @@ pub struct Reasons {
     pub explanation: Explanation,
     /// What is in doubt across shards, and whether it is certified to be a credit.
     pub doubts: Vec<(Hash32, bool)>,
+    /// The lines of credit that the account has granted, ascending.
+    pub lines: Vec<(BudgetKey, Budget)>,
     /// What the account is worth at the mark, without free balances.
     pub equity: i128,
     /// The prices behind each feed of the explanation, in its order.
@@ -335,6 +337,10 @@ impl Market {
             prices,
             doubts: doubts
                 .map(|(cross, doubt)| (*cross, self.counts_as_credit(doubt)))
+                .collect(),
+            lines: self
+                .budgets_of(id)
+                .map(|(key, line)| (*key, line.clone()))
                 .collect(),
             equity: self.equity(account)?,
         })

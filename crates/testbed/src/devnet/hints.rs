@@ -35,8 +35,10 @@ pub(super) async fn until_they_work(committees: &mut [Committee]) -> Result<(), 
 /// What can be tried on a chain, each on an indented line.
 pub(super) fn commands(network: &Network) -> String {
     let mut lines = vec![exports(network)];
-    if network.genesis.execution == Execution::Ledger {
-        lines.push(payment(network));
+    match network.genesis.execution {
+        Execution::Ledger => lines.push(payment(network)),
+        Execution::Market => lines.push("quorate market show".to_owned()),
+        Execution::Opaque | Execution::Beacon => {}
     }
     lines.push(certificate(network));
     format!("  {}", lines.join("\n  "))

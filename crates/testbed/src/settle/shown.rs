@@ -1,6 +1,6 @@
 //! What came of a market, for people and programs.
 
-use quorate_console::decimal;
+use quorate_console::decimal::{self, PRICE_PLACES, QUOTE_PLACES};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output::{self, grouped};
 use quorate_settlement::Market;
@@ -8,9 +8,6 @@ use quorate_settlement::synthetic::QUOTE;
 use serde::Serialize;
 
 use super::watch::{Sample, Watch};
-
-const PRICE_PLACES: usize = 8;
-const QUOTE_PLACES: usize = 6;
 
 /// The log that a market has.
 #[derive(Serialize)]

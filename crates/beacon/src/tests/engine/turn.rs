@@ -160,6 +160,26 @@ fn a_seed_is_taken_only_after_the_freeze_is_final() {
 }
 
 #[test]
+fn a_phase_ends_at_the_height_that_it_is_said_to() {
+    let mut walk = Walk::new(Placement::Partition);
+    let pass_until_due = |walk: &mut Walk| {
+        let (phase, due) = (walk.beacon.phase(), walk.beacon.due_at().unwrap());
+        walk.pass(due.0 - walk.height() - 1);
+        assert_eq!(walk.beacon.phase(), phase);
+        walk.pass(1);
+        assert_ne!(walk.beacon.phase(), phase);
+    };
+    for _ in 0..2 {
+        pass_until_due(&mut walk);
+        assert_eq!(walk.beacon.due_at(), None);
+        let frozen_at = walk.height();
+        walk.pass(1);
+        walk.take(seed_of(frozen_at));
+        pass_until_due(&mut walk);
+    }
+}
+
+#[test]
 fn too_few_validators_postpone_the_turn() {
     let mut walk = Walk::new(Placement::Partition);
     // Eleven do not fill three shards of four.

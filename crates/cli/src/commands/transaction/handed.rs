@@ -97,7 +97,8 @@ impl Handed<'_> {
                     Wait::Committed => "the execution of",
                     Wait::Certified => "the certificate of",
                 };
-                tell!("waiting for {awaited} transaction {}...", self.signed.id);
+                let Signed { id, sequence, .. } = self.signed;
+                tell!("waiting for {awaited} transaction {id}, sequence {sequence}...");
                 answer.await
             }
         };

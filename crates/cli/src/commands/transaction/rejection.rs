@@ -7,7 +7,7 @@ use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::shell;
 use quorate_console::trust::Trust;
-use quorate_types::{Account, AccountId, Body, RejectCode};
+use quorate_types::{Account, AccountId, Body, RejectCode, ShardId};
 
 use crate::args::SigningArgs;
 use crate::commands::account;
@@ -30,6 +30,9 @@ pub(super) async fn explain(
             return failure.context(format!(
                 "shard {destination} is the payer's own: leave --to-shard out"
             ));
+        }
+        Body::Send { post: true, .. } if is_rejected_with(&failure, RejectCode::BadEncoding) => {
+            return failure.context("this network has no market: leave --post out");
         }
         Body::Send { from, .. }
         | Body::SubmitAtomic { from, .. }
@@ -71,8 +74,12 @@ pub(super) async fn explain(
             "{to} is no account but the public key of its owner: pay to the account {owned}"
         ));
     }
+    let elsewhere = match trust.key.shard() {
+        ShardId(0) => String::new(),
+        shard => format!(" on shard {shard} (--to-shard N pays to another one)"),
+    };
     failure
-        .context(format!("the account to be paid, {to}, does not exist"))
+        .context(format!("the account to be paid, {to}, does not exist{elsewhere}"))
         .advise(
             "Check its digits. If they are right, ask its owner for the `public key` of `quorate keys show`, and open it by paying with\n  \
              --to-new PUBLIC-KEY instead of --to\n\

@@ -141,6 +141,12 @@ pub(super) fn margin(account: AccountId, of: &PendingReasons) -> v1::GetMarginRe
         found.and_then(|position| u32::try_from(position).ok())
     };
     let feeds = explanation.feeds.iter().zip(&reasons.prices);
+    let lines = reasons.lines.iter().map(|(key, line)| v1::CreditLine {
+        venue_id: Bytes::copy_from_slice(&key.venue.0),
+        feed: Some(key.feed.0),
+        granted_atoms: line.granted.to_string(),
+        ends_round: line.ends.map(|round| round.0),
+    });
     v1::GetMarginResponse {
         outlook: Some(outlook_message(&AccountOutlook {
             account,
@@ -156,6 +162,7 @@ pub(super) fn margin(account: AccountId, of: &PendingReasons) -> v1::GetMarginRe
             .map(|(of, prices)| feed_margin(of, prices, place))
             .collect(),
         operations: operations.collect(),
+        lines: lines.collect(),
     }
 }
 
