@@ -15,7 +15,7 @@ use quorate_files::{Audience, Existing, text, write_file};
 use quorate_light::{TrustedBeacon, VerifiedBundle};
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
-use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle, ShardId};
+use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle, Reader, ShardId};
 
 use self::shown::print;
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
@@ -188,6 +188,14 @@ fn no_proof(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
     }
     if text(bytes).is_ok_and(|text| serde_json::from_str::<ShownCertificate>(text).is_ok()) {
         return anyhow!("{name} is a certificate: `quorate certificate verify` checks it");
+    }
+    // Behind its version and a length it has the `.proof` file of a supply.
+    let mut reader = Reader::new(bytes.get(2..).unwrap_or_default());
+    let supply = reader
+        .count("supply", u32::MAX)
+        .and_then(|length| reader.take(length));
+    if supply.is_ok_and(|supply| ProofBundle::from_file(supply).is_ok()) {
+        return anyhow!("{name} is a proof of solvency: `quorate solvency verify` checks it");
     }
     if matches!(error, CodecError::Truncated { .. }) {
         let length = bytes.len();

@@ -87,6 +87,36 @@ fn what_is_proved_is_compared_with_the_supply() {
     let told = ends(&asking("made.solvency"), dir, 18);
     assert!(told.contains("1 atoms more"), "{told}");
 
+    // An owner sees that its account is counted: in this state, and by no file of another one.
+    let first = Account::from_bytes(accounts(&mut chain.entries()).next().unwrap()).unwrap();
+    let id = first.id().to_hex();
+    let account = |export, id, out| {
+        [
+            "account",
+            export,
+            id,
+            "--genesis",
+            "genesis.json",
+            "--out",
+            out,
+        ]
+    };
+    ends(&account("good.export", &id, "good.proof"), dir, 0);
+    ends(&account("made.export", &id, "made.proof"), dir, 0);
+    let nobodys = "0".repeat(64);
+    ends(&account("good.export", &nobodys, "none.proof"), dir, 2);
+    let counted = |file| [&verify("good.solvency")[..], &["--account", file]].concat();
+    let told = ends(&counted("good.proof"), dir, 0);
+    let atoms = first.free_of(ASSET) + first.held.get(&ASSET).unwrap_or(&0);
+    assert!(
+        told.contains(&format!("{atoms} atoms of account {id}")),
+        "{told}"
+    );
+    let told = ends(&counted("made.proof"), dir, 5);
+    assert!(told.contains("another state"), "{told}");
+    let told = ends(&verify("good.proof"), dir, 3);
+    assert!(told.contains("quorate proof verify"), "{told}");
+
     // What was made of other states, chains, or changed.
     let (good, made) = ("good.solvency", "made.solvency");
     let read = |name: &str| std::fs::read(dir.join(name)).unwrap();

@@ -5,7 +5,9 @@
 #![forbid(unsafe_code)]
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
+mod account;
 mod calls;
+mod export;
 mod faster;
 mod prove;
 mod shown;
@@ -20,7 +22,9 @@ use quorate_console::client::ENDPOINT;
 use quorate_console::failure::Failure;
 use quorate_console::losses::LossArgs;
 use quorate_console::{tell, tls};
-use quorate_types::AssetId;
+use quorate_types::{AccountId, AssetId};
+
+use export::ExportArgs;
 
 const AFTER: &str = "\
 What is proved: all accounts under a certified state root together hold exactly what the certified supply says, less collected fees. The
@@ -36,7 +40,7 @@ Exit codes:
   2  the command line is wrong
   3  a file (export, genesis, proof) is missing, malformed or refused
   4  a validator cannot be reached or refused the call
-  5  not proved
+  5  not proved; an export that is damaged
  11  too early: a state that cannot be proved yet; validators that cannot tell yet whether its height counts
  18  proved, and not the supply: atoms were made or lost
  23  proved, but a loss of the shard has made that height void";
@@ -60,6 +64,8 @@ enum Command {
     /// Proves a state that `quorate db export --state` wrote. Takes 2.5 GB of memory for 10,000 accounts and more, whose proofs come in
     /// parts.
     Prove(ProveArgs),
+    /// Writes the `.proof` file of one account in the same state, with which its owner sees that it is counted: `verify --account`.
+    Account(AccountArgs),
     /// Checks a file of `prove`; needs no account, and no network without --losses and --anchor.
     Verify(Box<VerifyArgs>),
 }
@@ -68,6 +74,9 @@ enum Command {
 struct VerifyArgs {
     /// The file.
     file: PathBuf,
+    /// A `.proof` file of an account, which must be of the same state: what it holds is counted then.
+    #[arg(long, value_name = "FILE")]
+    account: Option<PathBuf>,
     #[command(flatten)]
     key: KeyArgs,
     #[command(flatten)]
@@ -79,21 +88,20 @@ struct VerifyArgs {
 
 #[derive(Debug, Args)]
 struct ProveArgs {
-    /// The exported file.
-    file: PathBuf,
-    /// The genesis file that it is checked against.
-    #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
-    genesis: PathBuf,
+    #[command(flatten)]
+    export: ExportArgs,
     /// The asset's number; without it, the one that fees are paid in.
     #[arg(long, value_name = "N", value_parser = |text: &str| text.parse().map(AssetId))]
     asset: Option<AssetId>,
-    /// Where to write the proof; nothing must be there.
-    #[arg(long, value_name = "FILE")]
-    out: PathBuf,
-    /// The public listener of a validator of the network's beacon: the file is then for whoever holds the beacon's key, and starts from
-    /// that.
-    #[arg(long, value_name = "URL")]
-    beacon: Option<String>,
+}
+
+#[derive(Debug, Args)]
+struct AccountArgs {
+    #[command(flatten)]
+    export: ExportArgs,
+    /// The account: 64 hexadecimal digits.
+    #[arg(value_parser = |text: &str| AccountId::from_hex(text).ok_or("expected 64 hexadecimal digits"))]
+    id: AccountId,
 }
 
 fn main() -> ExitCode {
@@ -103,6 +111,7 @@ fn main() -> ExitCode {
     }
     let done = match cli.command {
         Command::Prove(args) => prove::run(&args, cli.json),
+        Command::Account(args) => account::run(&args, cli.json),
         Command::Verify(args) => verify::run(&args, cli.json),
     };
     match done {

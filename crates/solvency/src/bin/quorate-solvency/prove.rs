@@ -2,48 +2,27 @@
 
 use std::time::Instant;
 
-use anyhow::{Context, anyhow};
-use quorate_console::beacon::{key_of, read_network};
-use quorate_console::bundle::{Verdict, verify_under, vouched};
+use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::notes::Notes;
-use quorate_console::trust::unverified;
 use quorate_console::{output, tell};
-use quorate_files::genesis_file;
 use quorate_files::{Audience, Existing, write_file};
-use quorate_node::database::{DatabaseError, ExportedState, read_state};
+use quorate_node::database::ExportedState;
 use quorate_solvency::{Holdings, ProveError, SolvencyFile, State};
-use quorate_types::{
-    AssetId, AssetInfo, Claim, ContentField, Decode, Encode, KeySource, ProofBundle, StateKey,
-};
+use quorate_types::{AssetId, AssetInfo, Claim, ContentField, Decode, Encode, StateKey};
 
 use crate::ProveArgs;
-use crate::calls::block_on;
+use crate::export::{Proved, refused};
 use crate::faster;
 use crate::shown::{About, ShownHoldings};
 
 pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
-    if args.out.exists() {
-        let error = anyhow!("{} is there already", args.out.display());
-        return Err(Failure::new(Kind::File, error));
-    }
     let notes = Notes::new();
     if let Some(hint) = faster::hint() {
         notes.keep(hint);
     }
-    let genesis = genesis_file::read(&args.genesis).or_fail(Kind::File)?;
+    let (genesis, exported) = args.export.read(&notes)?;
     let asset = args.asset.unwrap_or(genesis.fee_asset);
-    let mut told = |what: &'static str, done: u64, all: u64| {
-        let (done, all) = (output::grouped(done), output::grouped(all));
-        notes.progress(&format!("checking the export: {what} {done} of {all}"));
-    };
-    let exported = read_state(&genesis, &args.file, &mut told).map_err(failed)?;
-    let exported = exported
-        .with_context(|| {
-            let file = args.file.display();
-            format!("{file} has no state: write it with `quorate db export --state`")
-        })
-        .or_fail(Kind::File)?;
     let certificate = exported.certificate.clone();
     let info = asset_in(&exported, asset)?;
     let count = exported.entries.len();
@@ -54,20 +33,11 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
         siblings: state.siblings(&StateKey::Asset(asset)),
         state: certificate.header.prove(ContentField::State),
     };
-    let mut supply = ProofBundle::pinned(&certificate, claim);
-    supply.key = match (exported.vouched, &args.beacon) {
-        (Some(word), _) => KeySource::Beacon(Box::new(word)),
-        (None, Some(beacon)) => {
-            let key = key_of(&read_network(&args.genesis)?)?;
-            block_on(vouched(beacon, &key, &supply))?
-        }
-        (None, None) => supply.key,
-    };
-    let supply = supply.to_bytes();
-    let Verdict {
-        verified, source, ..
-    } = verify_under(&args.genesis, &supply)?;
-    let verified = verified.map_err(|error| unverified("supply", error))?;
+    let Proved {
+        bytes: supply,
+        verified,
+        source,
+    } = args.export.prove(&certificate, exported.vouched, claim)?;
 
     let started = Instant::now();
     let parts = state.prove(asset, |done, all| {
@@ -96,15 +66,22 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
     };
     let file = SolvencyFile { supply, parts };
     let bytes = file.to_bytes();
-    write_file(&args.out, &bytes, Audience::Everybody, Existing::Keep).or_fail(Kind::File)?;
+    write_file(
+        &args.export.out,
+        &bytes,
+        Audience::Everybody,
+        Existing::Keep,
+    )
+    .or_fail(Kind::File)?;
     let about = About {
-        file: args.out.display().to_string(),
+        file: args.export.out.display().to_string(),
         bytes: bytes.len(),
         parts: file.parts.len(),
         head: verified.head(),
         state_root: state.root().to_hex(),
         key_source: source,
         not_void: None,
+        counted: None,
     };
     let shown = ShownHoldings::new(about, &holdings);
     output::print(json, &shown, |shown| shown.text(&holdings))?;
@@ -112,23 +89,6 @@ pub(crate) fn run(args: &ProveArgs, json: bool) -> Result<(), Failure> {
         tell!("warning: that is not the supply, and `quorate solvency verify` will say so");
     }
     Ok(())
-}
-
-fn failed(error: DatabaseError) -> Failure {
-    let kind = match &error {
-        DatabaseError::Fault(_) | DatabaseError::File { .. } => Kind::Unverified,
-        _ => Kind::File,
-    };
-    Failure::new(kind, error)
-}
-
-fn refused(error: ProveError) -> Failure {
-    let kind = match &error {
-        ProveError::Outdated { .. } => Kind::Incomplete,
-        ProveError::NoAccounts => Kind::File,
-        ProveError::Overflow | ProveError::Library(_) => Kind::Other,
-    };
-    Failure::new(kind, error)
 }
 
 /// What the state says of an asset.

@@ -2,6 +2,7 @@
 
 use quorate_console::losses::NotVoid;
 use quorate_console::output;
+use quorate_console::time::time_of;
 use quorate_light::VerifiedHead;
 use quorate_solvency::Holdings;
 use serde::Serialize;
@@ -27,6 +28,16 @@ pub(crate) struct ShownHoldings {
     key_source: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     not_void: Option<NotVoid>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    counted: Option<Counted>,
+}
+
+/// An account that is proved under the same root.
+#[derive(Serialize)]
+pub(crate) struct Counted {
+    pub(crate) account: String,
+    /// Of the asset, free and held.
+    pub(crate) atoms: String,
 }
 
 /// Where a proof stands, and what it is about.
@@ -38,6 +49,7 @@ pub(crate) struct About<'a> {
     pub(crate) state_root: String,
     pub(crate) key_source: String,
     pub(crate) not_void: Option<NotVoid>,
+    pub(crate) counted: Option<Counted>,
 }
 
 impl ShownHoldings {
@@ -60,6 +72,7 @@ impl ShownHoldings {
             is_exact: holdings.is_exact(),
             key_source: about.key_source,
             not_void: about.not_void,
+            counted: about.counted,
         }
     }
 
@@ -71,12 +84,20 @@ impl ShownHoldings {
             ("parts", self.parts.to_string()),
             ("shard", format!("{} of chain {}", self.shard, self.chain)),
             ("height", output::grouped(self.height)),
+            ("time", time_of(self.timestamp_ms)),
+            ("state root", self.state_root.clone()),
             ("asset", self.asset.to_string()),
             ("all accounts", atoms(holdings.accounts)),
             ("fees", atoms(holdings.fees)),
             ("supply", atoms(holdings.supply)),
+            (
+                "adds up",
+                if self.is_exact { "yes" } else { "NO" }.to_owned(),
+            ),
             ("key", self.key_source.clone()),
         ];
+        let counted = |it: &Counted| format!("{} atoms of account {}", it.atoms, it.account);
+        lines.extend(self.counted.iter().map(|it| ("counted", counted(it))));
         lines.extend(self.not_void.iter().map(|it| ("not void", it.text())));
         output::list(lines)
     }

@@ -1,16 +1,19 @@
 //! `quorate solvency verify`.
 
+use std::path::Path;
+
 use anyhow::{Context, anyhow};
-use quorate_console::bundle;
+use quorate_console::bundle::{self, KeyArgs};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::remind;
 use quorate_console::output;
+use quorate_light::VerifiedBundle;
 use quorate_solvency::{Holdings, SolvencyFile, check};
-use quorate_types::{Decode, Hash32, ProofBundle};
+use quorate_types::{AssetId, Claim, CodecError, Decode, Hash32, ProofBundle};
 
 use crate::VerifyArgs;
 use crate::calls::block_on;
-use crate::shown::{About, ShownHoldings};
+use crate::shown::{About, Counted, ShownHoldings};
 
 /// Most bytes of a file that are read: a thousand parts.
 const FILE_BYTES_MAX: u64 = 2 << 30;
@@ -29,9 +32,17 @@ pub(crate) fn run(args: &VerifyArgs, json: bool) -> Result<(), Failure> {
         .with_context(unreadable)
         .or_fail(Kind::File)?;
     let no_file = || format!("{} is no file of `quorate solvency prove`", file.display());
-    let found = SolvencyFile::from_bytes(&bytes)
-        .with_context(no_file)
-        .or_fail(Kind::File)?;
+    let found = SolvencyFile::from_bytes(&bytes).map_err(|error| match error {
+        _ if ProofBundle::from_file(&bytes).is_ok() => anyhow!(
+            "{} is a .proof file: `quorate proof verify` checks it, and --account takes one here",
+            file.display()
+        ),
+        CodecError::Truncated { .. } => {
+            anyhow!("{} is cut off, or damaged: get it again", file.display())
+        }
+        error => anyhow!(error).context(no_file()),
+    });
+    let found = found.or_fail(Kind::File)?;
     let supply = ProofBundle::from_file(&found.supply)
         .with_context(no_file)
         .or_fail(Kind::File)?;
@@ -54,6 +65,9 @@ pub(crate) fn run(args: &VerifyArgs, json: bool) -> Result<(), Failure> {
     let holdings = holdings
         .with_context(|| format!("{} proves nothing", file.display()))
         .or_fail(Kind::Unverified)?;
+    let account = args.account.as_deref();
+    let counted = account.map(|path| counted(path, key, &verified, holdings.asset));
+    let counted = counted.transpose()?;
     let head = verified.head().head();
     let asking = args.losses.asking(&args.endpoint);
     // Atoms that were made are the worse news, and no validator that is away shall hide it.
@@ -72,6 +86,7 @@ pub(crate) fn run(args: &VerifyArgs, json: bool) -> Result<(), Failure> {
         state_root: verified.state_root().unwrap_or(Hash32::ZERO).to_hex(),
         key_source: source,
         not_void,
+        counted,
     };
     let shown = ShownHoldings::new(about, &holdings);
     output::print(json, &shown, |shown| shown.text(&holdings))?;
@@ -80,6 +95,49 @@ pub(crate) fn run(args: &VerifyArgs, json: bool) -> Result<(), Failure> {
         remind(head.shard, has_beacon);
     }
     Ok(())
+}
+
+/// What the account of a `.proof` file adds to the sum, if it stands in the same state as the supply.
+fn counted(
+    path: &Path,
+    key: &KeyArgs,
+    supply: &VerifiedBundle,
+    asset: AssetId,
+) -> Result<Counted, Failure> {
+    let name = path.display();
+    let bytes = std::fs::read(path)
+        .with_context(|| format!("cannot read {name}"))
+        .or_fail(Kind::File)?;
+    let bundle = ProofBundle::from_file(&bytes)
+        .with_context(|| format!("{name} is damaged, or no .proof file"))
+        .or_fail(Kind::File)?;
+    let verified = bundle::verify(&bytes, &bundle, key)?.verified;
+    let verified = verified
+        .with_context(|| format!("{name} is forged or damaged, or of another chain"))
+        .or_fail(Kind::Unverified)?;
+    let Claim::Account { account, .. } = verified.claim() else {
+        let error = anyhow!("{name} proves no account");
+        return Err(Failure::new(Kind::File, error));
+    };
+    // The header's hash covers chain, shard, height and root.
+    if verified.head().hash() != supply.head().hash() {
+        let [own, proved] = [&verified, supply].map(|it| it.head().head());
+        let error = anyhow!(
+            "{name} is of another state: of height {} of shard {}, and the sum of height {} of shard {}",
+            own.height,
+            own.shard,
+            proved.height,
+            proved.shard
+        );
+        let advice = "Whoever made the proof writes the right file: quorate solvency account EXPORT ACCOUNT --out FILE";
+        return Err(Failure::new(Kind::Unverified, error).advise(advice.to_owned()));
+    }
+    let held = account.held.get(&asset).copied().unwrap_or(0);
+    Ok(Counted {
+        account: account.id().to_hex(),
+        // The proved sum has both, and is in range.
+        atoms: account.free_of(asset).saturating_add(held).to_string(),
+    })
 }
 
 /// Whatever is proved, accounts and fees must be the supply.
