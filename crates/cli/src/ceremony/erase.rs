@@ -1,7 +1,7 @@
 //! `quorate ceremony erase` and `reshare erase`: secrets that must go are destroyed by way of their sealing keys.
 
 use std::ffi::OsStr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::directory::Directory;
@@ -32,6 +32,7 @@ const MOVED: &str = "the directory names its key stores by their places: after a
 /// Destroys the encryption key of a ceremony, after the share that it gave was opened and compared, or has served and is erased.
 pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     let directory = Directory::open(&args.dir).or_fail(Kind::File)?;
+    let directory = directory.with_key_at_hand();
     let given = args.transcript.clone();
     let file = given.unwrap_or_else(|| directory.transcript());
     if !file.exists() {
@@ -55,27 +56,13 @@ pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     };
     is_safe.context("nothing was erased").or_fail(Kind::File)?;
     erase(&directory.member.encryption_keystore, json)?;
-    if let Some(copy) = copy_of_key(&directory) {
+    if let Some(copy) = directory.key_beside() {
         tell!(
-            "warning: {} is a copy of it that still opens. Destroy its sealing key too, the `*.sealing` beside it",
+            "warning: {} is a copy of it that still opens. Run this again, which erases that one too",
             copy.display()
         );
     }
     Ok(())
-}
-
-/// A copy of a member's folder names the original's encryption key, and has its own at the same place beside the directory.
-fn copy_of_key(directory: &Directory) -> Option<PathBuf> {
-    let key = &directory.member.encryption_keystore;
-    let (bytes, here) = (
-        std::fs::read(key).ok()?,
-        directory.path.canonicalize().ok()?,
-    );
-    let ends = key
-        .ancestors()
-        .filter_map(|above| key.strip_prefix(above).ok());
-    let mut places = ends.filter_map(|end| here.parent()?.join(end).canonicalize().ok());
-    places.find(|place| std::fs::read(place).is_ok_and(|found| found == bytes) && !is_erased(place))
 }
 
 /// Requires that the key store which a directory names still has this member's key of its ceremony, and that a later one has no use for it.
@@ -157,7 +144,7 @@ pub(crate) fn old_share(args: &EraseOldArgs, json: bool) -> Result<(), Failure> 
 
 /// A share is not gone while the key is there that it was encrypted to.
 fn warn_of_encryption_key(share: &Path, transcript: &Path) {
-    let Some(directory) = Directory::around(share) else {
+    let Some(directory) = Directory::around(share).map(Directory::with_key_at_hand) else {
         return;
     };
     let key = &directory.member.encryption_keystore;

@@ -22,6 +22,8 @@ use crate::log;
 use crate::supervisor::Supervisor;
 
 const OTHER_SHARE: &str = "After a turn by hand, name the new share as next_share_keystore. `quorate doctor` says whose share this is";
+pub(crate) const IF_LOST: &str = "If the committee has changed by itself and this copy missed it, the share is lost: set `enrol_at`, start with \
+                                  --lost-disk, and the next turn gives it another";
 const BY_OPERATOR: &str = "the operator asked for it";
 
 pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
@@ -211,10 +213,13 @@ async fn run_once(
         let data_dir = config.data_dir.display();
         let story = format!("the validator with its data in {data_dir} cannot start");
         let lacks = matches!(error, NodeError::Keys(_)) && share::lacks(config);
-        let advice = lacks.then_some(OTHER_SHARE).or(if_damaged(&error));
+        let advice = match lacks {
+            true => Some(format!("{OTHER_SHARE}.\n{IF_LOST}")),
+            false => if_damaged(&error).map(str::to_owned),
+        };
         let failure = Failure::new(kind, anyhow!(error).context(story));
         match advice {
-            Some(advice) => failure.advise(advice.to_owned()),
+            Some(advice) => failure.advise(advice),
             None => failure,
         }
     })?;

@@ -90,27 +90,47 @@ fn the_share_comes_back_until_its_key_is_erased(desk: &Desk, member: usize, tran
     let damaged = desk.run_cheaply(&[&again[..], &places].concat());
     damaged.fails(3, &["share.json away"]);
 
-    let dir = format!("m{member}/key");
-    let erase = ["ceremony", "erase", "--json", "--dir", &dir];
-    let copy = format!("copy-{member}");
-    let mut copying = std::process::Command::new("cp");
-    let from = desk.path(&format!("m{member}"));
-    let copied = copying.arg("-a").args([from, desk.path(&copy)]).status();
-    assert!(copied.unwrap().success());
-    let first = desk.run(&erase);
-    assert_eq!(first.json()["already"], false);
-    assert!(!first.err.contains("warning"), "{}", first.err);
+    let own = format!("m{member}");
+    let [copy, moved] = ["copy", "moved"].map(|name| {
+        let folder = format!("{name}-{member}");
+        let mut copying = std::process::Command::new("cp");
+        let copied = copying
+            .arg("-a")
+            .args([&own, &folder].map(|it| desk.path(it)))
+            .status();
+        assert!(copied.unwrap().success());
+        folder
+    });
+    let erase = |folder: &str| {
+        desk.run(&[
+            "ceremony",
+            "erase",
+            "--json",
+            "--dir",
+            &format!("{folder}/key"),
+        ])
+    };
+    let destroys = |folder: &str, of: &str| {
+        let erased = erase(folder);
+        let (shown, key) = (erased.json(), format!("{of}/encryption.json"));
+        assert_eq!(shown["already"], false, "{shown}");
+        assert!(shown["erased"].as_str().unwrap().ends_with(&key), "{shown}");
+        erased.err
+    };
     // A copy of the member's folder names the same key store, and has one of its own.
-    let second = desk.run(&[
-        "ceremony",
-        "erase",
-        "--json",
-        "--dir",
-        &format!("{copy}/key"),
-    ]);
-    assert_eq!(second.json()["already"], true);
-    let survives = format!("{copy}/encryption.json is a copy");
-    assert!(second.err.contains(&survives), "{}", second.err);
+    let told = destroys(&copy, &own);
+    assert!(
+        told.contains(&format!("{copy}/encryption.json is a copy")),
+        "{told}"
+    );
+    let told = destroys(&copy, &copy);
+    assert!(!told.contains("warning"), "{told}");
+    assert_eq!(erase(&own).json()["already"], true);
+    // One that was moved names a place where nothing is.
+    let names = desk.path(&format!("{moved}/key/member.json"));
+    let text = std::fs::read_to_string(&names).unwrap();
+    std::fs::write(&names, text.replace(&format!("/{own}/"), "/gone/")).unwrap();
+    destroys(&moved, &moved);
     let folder = format!("late-{member}");
     recover(&folder).fails(3, &["encryption.json", "sealed by"]);
     assert!(desk.names(&folder).is_empty());

@@ -11,7 +11,7 @@ use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use serde_json::Value;
 
-use crate::committee::{Committee, finished, telling, until};
+use crate::committee::{Committee, finished, hurried, telling, until};
 
 /// What the doctor says of validator 0 with a configuration that differs from its own.
 struct Report {
@@ -164,7 +164,9 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
     let story = || committee.log(0);
     let well = async || doctor(&committee, |_| {}).code == Some(0);
     until("a validator that is well", story, well).await;
-    doctor(&committee, |_| {}).names("ok", "the validator runs");
+    let sound = doctor(&committee, |_| {});
+    sound.names("ok", "the validator runs");
+    assert!(!sound.has("warn", "no recent block"), "{}", sound.text);
 
     // The same once more, from elsewhere on this machine.
     let elsewhere = |config: &mut Config| {
@@ -204,6 +206,27 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
     committee.kill(0);
     what_keeps_a_store_from_opening_is_named(&committee);
     the_advice_for_a_damaged_store_helps(&mut committee).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_validator_that_runs_is_told_that_it_is_not_ready_or_not_heard() {
+    let mut committee = Committee::lay_out();
+    committee.run(0);
+    let waits = async || doctor(&committee, |_| {}).has("fail", "it waits for 2 of 3 peers");
+    until("waiting", || committee.log(0), waits).await;
+
+    // The others look for it where nobody is. It reads their blocks, and is in step.
+    let nowhere = TcpListener::bind("127.0.0.1:0").unwrap();
+    for index in 1..4 {
+        let mut config = Config::read(&committee.config(index)).unwrap();
+        config.peers[0].address = nowhere.local_addr().unwrap().to_string();
+        hurried(&mut config.pacing);
+        std::fs::write(committee.config(index), config.to_toml()).unwrap();
+        committee.run(index);
+    }
+    let unheard =
+        async || doctor(&committee, |_| {}).has("warn", "peers 1, 2, 3 have no recent block");
+    until("being told", || committee.log(0), unheard).await;
 }
 
 async fn the_advice_for_a_damaged_store_helps(committee: &mut Committee) {

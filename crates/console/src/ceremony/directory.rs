@@ -8,6 +8,7 @@ use anyhow::{Context, anyhow, ensure};
 use quorate_ceremony::{SHARE_FILE, TRANSCRIPT_FILE};
 use quorate_dkg::{Ceremony, Enrolment};
 use quorate_files::ceremony_file;
+use quorate_files::keystore::is_erased;
 use quorate_files::{Audience, Existing, is_unfinished, read_text, write_file};
 use serde::{Deserialize, Serialize};
 
@@ -111,6 +112,40 @@ impl Directory {
         let mut members = self.ceremony.definition().members.iter();
         let me = members.find(|member| member.encryption_key == public);
         me.context("the encryption key is no member's any more: join again")
+    }
+
+    /// The same with the encryption key that still opens: the one that is named, or else that of a folder which was moved or copied.
+    #[must_use]
+    pub fn with_key_at_hand(mut self) -> Self {
+        let named = &self.member.encryption_keystore;
+        if (!named.exists() || is_erased(named))
+            && let Some(key) = self.key_beside()
+        {
+            self.member.encryption_keystore = key;
+            self.member.identity_keystore.take_if(|path| !path.exists());
+        }
+        self
+    }
+
+    /// A member's encryption key that opens, where it lies if its folder was moved or copied with this directory in it.
+    pub fn key_beside(&self) -> Option<PathBuf> {
+        let (named, here) = (
+            &self.member.encryption_keystore,
+            self.path.canonicalize().ok()?,
+        );
+        let (original, members) = (
+            keys::encryption_public(named).ok(),
+            &self.ceremony.definition().members,
+        );
+        let is_meant = |found| match original {
+            Some(original) => found == original,
+            None => members.iter().any(|member| member.encryption_key == found),
+        };
+        let ends = named
+            .ancestors()
+            .filter_map(|above| named.strip_prefix(above).ok());
+        let mut places = ends.filter_map(|end| here.parent()?.join(end).canonicalize().ok());
+        places.find(|place| keys::encryption_public(place).is_ok_and(is_meant) && !is_erased(place))
     }
 
     /// The directory that a share lies in, if that is one.

@@ -13,6 +13,7 @@ use quorate_node::{share, sitting, started};
 use quorate_types::{Committee, Genesis, IdentityKey, ValidatorIndex};
 
 use super::finding::Finding;
+use crate::commands::run::IF_LOST;
 
 /// What the files say, as far as they can be used.
 #[derive(Default)]
@@ -110,7 +111,7 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
 
 /// Warns of a share that has served and is erased, while the key that it was encrypted to still opens.
 pub(super) fn not_gone(share: &Path) -> Option<Finding> {
-    let directory = Directory::around(share)?;
+    let directory = Directory::around(share)?.with_key_at_hand();
     let key = &directory.member.encryption_keystore;
     let is_spent = is_erased(share) && started::is_released(share);
     (is_spent && directory.enrolment().is_ok() && !is_erased(key)).then(|| {
@@ -210,8 +211,12 @@ impl Stores {
             }
             None => "of no member of this committee".to_owned(),
         };
+        let lost = match committee.epoch() > genesis.epoch {
+            true => format!(". {IF_LOST}"),
+            false => String::new(),
+        };
         let says = format!(
-            "{} holds the share {whose}, and the identity is member {me}: put the share there that this validator's ceremony gave",
+            "{} holds the share {whose}, and the identity is member {me}: put the share there that this validator's ceremony gave{lost}",
             config.share_keystore.display()
         );
         Some(Finding::fail("share", says))

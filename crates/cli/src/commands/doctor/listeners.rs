@@ -9,9 +9,10 @@ use quorate_console::client::Client;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
 use quorate_node::database;
-use quorate_rpc::admin::v1::GetStatusRequest;
+use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse};
 use quorate_rpc::common::v1::ErrorReason;
 use quorate_rpc::{metadata_of, reason_of};
+use tonic::{Response, Status};
 
 use super::files::Known;
 use super::finding::Finding;
@@ -80,17 +81,28 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     } else {
         (ErrorReason::StandingBy, PATIENCE)
     };
-    let story = match (runs || !busy) && taken.iter().any(|(name, _)| *name == "admin") {
-        true => tokio::time::timeout(patience, story(config, known, does)).await,
+    let status = match (runs || !busy) && taken.iter().any(|(name, _)| *name == "admin") {
+        true => tokio::time::timeout(patience, status(config)).await,
         false => Ok(None),
     };
-    if runs && story.is_err() {
+    if runs && status.is_err() {
         let says = format!(
             "the validator's process is there, and has not answered in {patience:?}: it still starts, is paused, or hangs. See its log"
         );
         found.push(Finding::fail("listeners", says));
     }
-    let story = story.ok().flatten();
+    let story = match status.ok().flatten() {
+        Some(Ok(status)) if runs && !status.waits_for.is_empty() => {
+            let says = format!(
+                "the validator runs, and is not ready: it waits for {}",
+                status.waits_for
+            );
+            found.push(Finding::fail("ready", says));
+            None
+        }
+        Some(Err(refusal)) => story(&refusal, known, does),
+        Some(Ok(_)) | None => None,
+    };
     let process = match (runs, &story) {
         (true, _) => Process::Runs,
         (false, Some(_)) => Process::StandsBy,
@@ -120,19 +132,24 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     process
 }
 
-/// How this validator says that it stands, if it has no status for this reason.
-async fn story(config: &Config, known: &Known, reason: ErrorReason) -> Option<String> {
-    let (chain, identity) = (known.chain.as_ref()?.0.chain_id(), known.identity?);
+/// What is said at the operator's address, if anybody can be asked there.
+async fn status(config: &Config) -> Option<Result<GetStatusResponse, Status>> {
     let admin = match &config.listen.admin {
         ListenAddress::Tcp(address) => format!("http://{address}"),
         socket @ ListenAddress::Unix(_) => socket.to_string(),
     };
     let client = Client::connect(&admin).await.ok()?;
-    let status = client.admin().get_status(GetStatusRequest {}).await.err()?;
-    let is_own = reason_of(&status) == Some(reason)
-        && metadata_of(&status, "chain_id") == Some(chain.to_string())
-        && metadata_of(&status, "identity") == Some(identity.to_string());
-    is_own.then(|| status.message().to_owned())
+    let answer = client.admin().get_status(GetStatusRequest {}).await;
+    Some(answer.map(Response::into_inner))
+}
+
+/// How this validator says that it stands, if it has no status for this reason.
+fn story(refusal: &Status, known: &Known, reason: ErrorReason) -> Option<String> {
+    let (chain, identity) = (known.chain.as_ref()?.0.chain_id(), known.identity?);
+    let is_own = reason_of(refusal) == Some(reason)
+        && metadata_of(refusal, "chain_id") == Some(chain.to_string())
+        && metadata_of(refusal, "identity") == Some(identity.to_string());
+    is_own.then(|| refusal.message().to_owned())
 }
 
 /// Whether nobody listens there, and this process could.

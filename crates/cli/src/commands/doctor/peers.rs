@@ -17,7 +17,7 @@ use quorate_rpc::peer::v1::{HelloRequest, HelloResponse};
 use quorate_rpc::{ErrorReason, reason_of};
 use quorate_types::{Committee, Genesis, IdentityKey, ValidatorIndex};
 use tokio::time::timeout;
-use tonic::Status;
+use tonic::{Code, Status};
 
 use super::files::Known;
 use super::finding::Finding;
@@ -28,6 +28,8 @@ use super::machine;
 const ANSWER: Duration = Duration::from_secs(10);
 /// How many certified heights a peer in step may lack.
 const HEIGHTS_MAX: u64 = 100;
+/// How many rounds a peer may be above the last block that it has of a validator which takes part.
+const ROUNDS_MAX: u64 = 100;
 
 /// What came of going to one address.
 enum Met {
@@ -91,6 +93,11 @@ pub(super) async fn look(
     let newest = Newest::of(heights.collect(), committee.faults());
     for (peer, met) in &met {
         found.push(judge(committee, peer, met, newest));
+    }
+    if process == Process::Runs {
+        let deaf = met.iter().filter(|(_, met)| is_deaf(met));
+        let deaf = deaf.map(|(peer, _)| name(committee, &peer.identity));
+        found.extend(unheard(&deaf.collect::<Vec<_>>()));
     }
     if let Some((_, me)) = known.seat() {
         let there = |identity: &IdentityKey| {
@@ -192,6 +199,26 @@ impl Newest {
     }
 }
 
+/// Whether a peer has gone on without blocks of this validator.
+fn is_deaf(met: &Met) -> bool {
+    let lacks = |hello: &HelloResponse| {
+        hello
+            .own_round()
+            .saturating_sub(hello.caller_highest_round())
+    };
+    matches!(met, Met::Greeting(Greeting { hello, .. }) if lacks(hello) > ROUNDS_MAX)
+}
+
+/// A validator reads from its peers and they from it: it can be in step while nobody reaches it.
+fn unheard(by: &[String]) -> Option<Finding> {
+    let says = format!(
+        "peers {} have no recent block of this validator. If it is ready, they do not reach it: they need its address in their `peers`, \
+         and its port open",
+        by.join(", ")
+    );
+    (!by.is_empty()).then(|| Finding::warn("own blocks", says))
+}
+
 /// What it means that so many peers know another process with this identity.
 fn rival(peers: usize, liars: u16) -> Option<Finding> {
     let says =
@@ -260,6 +287,14 @@ fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: Newest) -> Findi
                     about,
                     format!("does not sit in epoch {epoch}, and answers at {address}"),
                 )
+            }
+            // Who does not sit in the other's committee is a stranger there, and who stands by has no such service.
+            _ if matches!(status.code(), Code::Unauthenticated | Code::Unimplemented) => {
+                let says = format!(
+                    "answers at {address}, and does not sit with this validator: it stands by, or another committee sits than this \
+                     data directory knows, of which a start learns"
+                );
+                Finding::warn(about, says)
             }
             _ => {
                 let says = format!(
