@@ -4,7 +4,7 @@ use curve25519_dalek::edwards::CompressedEdwardsY;
 use quorate_types::IdentityKey;
 
 /// What is wrong with 64 digits that are no key.
-pub(crate) const NOBODYS: &str = "nobody can have this key: give the `public key` that `quorate keys show` prints, not the `account`";
+pub(crate) const NOBODYS: &str = "nobody can have this key: check its digits, and that it is the `public key` that `quorate keys show` prints, not the `account`";
 
 /// Whether a secret can have this key: it is a point of prime order then, in its one encoding. Of other strings of 32 bytes, such as
 /// account ids, one in sixteen looks like that.

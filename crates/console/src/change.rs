@@ -240,7 +240,8 @@ pub fn waits(progress: &Progress) -> Option<(String, Vec<IdentityKey>)> {
         enrolled.any(|it| it.seat.identity == **identity && !it.spent)
     };
     let missing = seats.iter().filter(|seat| !enrolled(seat)).copied();
-    Some(("not all have enrolled".into(), missing.collect()))
+    let story = "not all have enrolled; a member that has done so in an earlier term is waited for until this one is 2,000 heights old";
+    Some((story.into(), missing.collect()))
 }
 
 /// Members whose dealings in the present ceremony are false: they lie, or their programs do.
@@ -267,7 +268,10 @@ fn waits_in(ceremony: &Ceremony, progress: &Progress) -> (String, Vec<IdentityKe
         let dealers = (0..).map(quorate_types::ValidatorIndex).zip(dealers);
         let silent = dealers.filter(|(index, _)| ceremony.dealt(*index).is_none());
         let silent = silent.map(|(_, dealer)| dealer).filter(sits);
-        let story = format!("{} of {needed} dealings count", counted.len());
+        let story = match counted.len() {
+            counted if counted < needed.into() => format!("{counted} of {needed} dealings count"),
+            _ => return ("enough dealings count, and are added up".into(), Vec::new()),
+        };
         return (story, silent.collect());
     }
     if ceremony.awaits_record() {

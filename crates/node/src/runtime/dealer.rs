@@ -458,7 +458,7 @@ impl Dealer {
         let missing: Vec<String> = missing.map(ToString::to_string).collect();
         if !missing.is_empty() {
             self.tell(format!(
-                "the committee of epoch {} is named; not enrolled yet: {}",
+                "of those whom this member names for epoch {}, not enrolled yet: {}",
                 progress.epoch,
                 missing.join(", ")
             ));

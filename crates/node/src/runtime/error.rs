@@ -225,7 +225,7 @@ pub enum NodeError {
     },
     /// A lost shard goes on below the state that is stored here.
     #[error(
-        "this shard goes on above height {last} with another committee, and the state here is of a later height, which counts no more: keep the data directory, and talk to the network's operators"
+        "this shard goes on above height {last} with another committee, and the state here is of a later height, which counts no more: keep a copy of the data directory, which shows what never happened. To sit again, delete log, tables.redb and store-id there"
     )]
     Void {
         /// The last height that counts.

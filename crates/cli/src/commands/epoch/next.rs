@@ -8,7 +8,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::output;
 use quorate_console::trust::Trust;
-use quorate_ledger::duties::record::Progress;
+use quorate_ledger::duties::record::{Progress, Sitter};
 use quorate_types::IdentityKey;
 use serde::Serialize;
 
@@ -27,6 +27,62 @@ pub(super) struct Change {
     liars: Vec<String>,
     /// Whether a beacon says who sits next.
     drawn: bool,
+    /// What members have said in this term.
+    named: Vec<Naming>,
+}
+
+/// A next committee that members name.
+#[derive(Serialize)]
+struct Naming {
+    /// The members, by their places in the sitting committee.
+    by: Vec<usize>,
+    join: Vec<String>,
+    leave: Vec<String>,
+}
+
+impl Naming {
+    /// Each once, in the order of who names it first.
+    fn all(sitting: &[Sitter]) -> Vec<Self> {
+        let members: Vec<IdentityKey> = sitting.iter().map(|it| it.identity).collect();
+        let without = |these: &[IdentityKey], those: &[IdentityKey]| {
+            let rest = these.iter().filter(|it| !those.contains(it));
+            rest.map(IdentityKey::to_hex).collect()
+        };
+        let mut all: Vec<(&[IdentityKey], Self)> = Vec::new();
+        for (member, sitter) in sitting.iter().enumerate() {
+            let seats = sitter.named.as_ref().map_or(&[][..], |named| &named.seats);
+            match all.iter_mut().find(|(named, _)| *named == seats) {
+                Some((_, naming)) => naming.by.push(member),
+                None if seats.is_empty() => {}
+                None => {
+                    let (join, leave) = (without(seats, &members), without(&members, seats));
+                    all.push((
+                        seats,
+                        Self {
+                            by: vec![member],
+                            join,
+                            leave,
+                        },
+                    ));
+                }
+            }
+        }
+        all.into_iter().map(|(_, naming)| naming).collect()
+    }
+
+    fn text(&self) -> String {
+        let by: Vec<String> = self.by.iter().map(usize::to_string).collect();
+        let join = self.join.iter().map(|it| format!(" --join {it}"));
+        let flags: String = join
+            .chain(self.leave.iter().map(|it| format!(" --leave {it}")))
+            .collect();
+        let what = if flags.is_empty() {
+            " the same members"
+        } else {
+            &flags
+        };
+        format!("named by {}:{what}", by.join(", "))
+    }
 }
 
 impl Change {
@@ -39,6 +95,10 @@ impl Change {
             missing: missing.iter().map(IdentityKey::to_hex).collect(),
             liars: liars(progress).iter().map(IdentityKey::to_hex).collect(),
             drawn: progress.is_drawn,
+            named: match progress.is_drawn {
+                true => Vec::new(),
+                false => Naming::all(&progress.sitting),
+            },
         }
     }
 
@@ -52,6 +112,9 @@ impl Change {
             };
         };
         let mut text = format!("epoch {}: {story}", self.next_epoch);
+        for naming in &self.named {
+            text.push_str(&format!("\n              {}", naming.text()));
+        }
         for missing in &self.missing {
             text.push_str(&format!("\n              not yet {missing}"));
         }
@@ -126,7 +189,13 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
     output::print(json, &named, |named| {
         let mut text = output::list([
             ("for epoch", named.epoch.to_string()),
-            ("seats", named.seats.len().to_string()),
+            (
+                "seats",
+                match named.seats.len() {
+                    0 => "none: this member's word is withdrawn".to_owned(),
+                    seats => seats.to_string(),
+                },
+            ),
             ("next", named.change.text()),
             (
                 "verified",
@@ -136,7 +205,7 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
         for (index, member) in named.seats.iter().enumerate() {
             text.push_str(&format!("{index:>9}  {member}\n"));
         }
-        if named.named_otherwise > 0 {
+        if named.named_otherwise > 0 && !named.seats.is_empty() {
             text.push_str(&format!(
                 "{} of the members have named other seats than these: `next` counts for those that most have named\n",
                 named.named_otherwise
@@ -185,7 +254,33 @@ fn seats(
 
 #[cfg(test)]
 mod tests {
+    use quorate_ledger::duties::record::Named;
+
     use super::*;
+
+    #[test]
+    fn operators_see_who_has_named_what() {
+        let key = |byte| IdentityKey([byte; 32]);
+        let words: [Option<&[u8]>; 5] = [
+            Some(&[1, 2, 3, 4, 7]),
+            Some(&[]),
+            Some(&[1, 2, 3, 4, 5]),
+            None,
+            Some(&[1, 2, 3, 4, 7]),
+        ];
+        let sitter = |(member, seats): (u8, Option<&[u8]>)| Sitter {
+            identity: key(member),
+            named: seats.map(|seats| Named {
+                sequence: 0,
+                seats: seats.iter().copied().map(key).collect(),
+                quorum: None,
+            }),
+        };
+        let sitting: Vec<_> = (1..).zip(words).map(sitter).collect();
+        let told: Vec<_> = Naming::all(&sitting).iter().map(Naming::text).collect();
+        let exchange = format!("named by 0, 4: --join {} --leave {}", key(7), key(5));
+        assert_eq!(told, [&exchange, "named by 2: the same members"]);
+    }
 
     #[test]
     fn operators_name_the_same_whatever_order_they_type() {

@@ -70,8 +70,8 @@ pub(crate) async fn stand_by(
     // Who comes by hand brings its share.
     if newcomer.is_none() && (secrets.share.is_none() || term.is_some()) {
         shown.warn(
-            "this validator cannot enrol, and `quorate epoch next` gives it no share: set `enrol_at` in its configuration to the public \
-             listener of a member, and start it again. Under rules 1 only a resharing by hand gives it one",
+            "this validator cannot enrol, and `quorate epoch next` gives it no share: set `enrol_at`, above the first table of its \
+             configuration, to the public listener of a member, and start it again. Under rules 1 only a resharing by hand gives it one",
         );
     }
     let rules = RulesNumber::NEWEST;
