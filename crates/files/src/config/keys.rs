@@ -50,8 +50,8 @@ pub const KEYS: &[Key] = &[
     ),
     key(
         "enrol_at",
-        "the public listener of a member, `\"http://HOST:7100\"`: where a validator that stands by enrols for the next committee, unless \
-         `shards` says where its own shard is",
+        "the public listener of a member, `\"http://HOST:7100\"`: where a validator that stands by enrols for the next committee. It is \
+         asked first, and then those that `shards` has of its own shard",
     ),
     key(
         "refresh_heights",
@@ -90,7 +90,7 @@ pub const KEYS: &[Key] = &[
     key(
         "pacing.busy_interval_ms",
         "least time between own blocks while something is not ordered. It grows, up to the idle one, under more than can be \
-         executed",
+         executed, and up to 10 for a member that is far off",
     ),
     key(
         "pacing.idle_interval_ms",
