@@ -240,7 +240,7 @@ pub fn waits(progress: &Progress) -> Option<(String, Vec<IdentityKey>)> {
         enrolled.any(|it| it.seat.identity == **identity && !it.spent)
     };
     let missing = seats.iter().filter(|seat| !enrolled(seat)).copied();
-    let story = "not all have enrolled; a member that has done so in an earlier term is waited for until this one is 2,000 heights old";
+    let story = "not all have enrolled; a member that has done so in an earlier term is waited for 2,000 heights";
     Some((story.into(), missing.collect()))
 }
 

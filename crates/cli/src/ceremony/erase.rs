@@ -32,6 +32,7 @@ const MOVED: &str = "the directory names its key stores by their places: after a
 /// Destroys the encryption key of a ceremony, after the share that it gave was opened and compared, or has served and is erased.
 pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     let directory = Directory::open(&args.dir).or_fail(Kind::File)?;
+    let named = directory.member.encryption_keystore.clone();
     let directory = directory.with_key_at_hand();
     let given = args.transcript.clone();
     let file = given.unwrap_or_else(|| directory.transcript());
@@ -56,7 +57,13 @@ pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     };
     is_safe.context("nothing was erased").or_fail(Kind::File)?;
     erase(&directory.member.encryption_keystore, json)?;
-    if let Some(copy) = directory.key_beside() {
+    if !named.exists() {
+        tell!(
+            "warning: the directory names {}, which is not here. If this folder is a copy, the original still opens: erase that too",
+            named.display()
+        );
+    }
+    if let Some(copy) = directory.open_key_beside() {
         tell!(
             "warning: {} is a copy of it that still opens. Run this again, which erases that one too",
             copy.display()

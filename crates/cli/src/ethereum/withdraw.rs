@@ -102,12 +102,15 @@ pub(super) async fn run(
 /// The market debits any asset, and the vault pays only those that it lists.
 async fn require_listed(url: &str, vault: EthereumAddress, asset: AssetId) -> Result<(), Failure> {
     let node = ExecutionNode::new(url, vault).or_fail(Kind::Usage)?;
-    let listed = node.lists(asset).await.context("nothing is withdrawn");
+    let listed = node
+        .lists(asset)
+        .await
+        .context("this run has handed nothing in");
     if listed.or_fail(Kind::Endpoint)? {
         return Ok(());
     }
     let error = anyhow!(
-        "nothing is withdrawn: the vault 0x{vault} does not list asset {asset}, or --execution is a node of another network"
+        "this run has handed nothing in: the vault 0x{vault} does not list asset {asset}, or --execution is a node of another network"
     );
     Err(Failure::new(Kind::Usage, error))
 }

@@ -130,7 +130,9 @@ fn the_share_comes_back_until_its_key_is_erased(desk: &Desk, member: usize, tran
     let names = desk.path(&format!("{moved}/key/member.json"));
     let text = std::fs::read_to_string(&names).unwrap();
     std::fs::write(&names, text.replace(&format!("/{own}/"), "/gone/")).unwrap();
-    destroys(&moved, &moved);
+    let told = destroys(&moved, &moved);
+    assert!(told.contains("the original still opens"), "{told}");
+    assert_eq!(erase(&moved).json()["already"], true);
     let folder = format!("late-{member}");
     recover(&folder).fails(3, &["encryption.json", "sealed by"]);
     assert!(desk.names(&folder).is_empty());

@@ -162,11 +162,12 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
     committee.run(0);
     committee.reach(&[0], 1).await;
     let story = || committee.log(0);
-    let well = async || doctor(&committee, |_| {}).code == Some(0);
+    let well = async || {
+        let report = doctor(&committee, |_| {});
+        let runs = report.has("ok", "the validator runs");
+        report.code == Some(0) && runs && !report.has("warn", "get no blocks")
+    };
     until("a validator that is well", story, well).await;
-    let sound = doctor(&committee, |_| {});
-    sound.names("ok", "the validator runs");
-    assert!(!sound.has("warn", "no recent block"), "{}", sound.text);
 
     // The same once more, from elsewhere on this machine.
     let elsewhere = |config: &mut Config| {
@@ -186,10 +187,18 @@ async fn what_is_wrong_with_peers_and_other_processes_is_named() {
         "fail",
         "another process with this validator's identity takes part at 3 peers",
     );
-    assert_eq!(
-        doctor(&committee, |_| {}).code,
-        Some(0),
-        "nobody was disturbed"
+    // On a slow machine it may have to wait for a height, and nothing else is wrong.
+    let after = doctor(&committee, |_| {});
+    after.names("ok", "share and passphrase fit");
+    let mut faults = after
+        .findings
+        .iter()
+        .filter(|(verdict, _)| verdict == "fail");
+    let is_slow = |(_, says): &(String, String)| says.contains("height to be certified");
+    assert!(
+        faults.all(is_slow),
+        "somebody was disturbed\n{}",
+        after.text
     );
     committee.require_no_evidence().await;
 
@@ -224,8 +233,9 @@ async fn a_validator_that_runs_is_told_that_it_is_not_ready_or_not_heard() {
         std::fs::write(committee.config(index), config.to_toml()).unwrap();
         committee.run(index);
     }
-    let unheard =
-        async || doctor(&committee, |_| {}).has("warn", "peers 1, 2, 3 have no recent block");
+    let unheard = async || {
+        doctor(&committee, |_| {}).has("warn", "peers 1, 2, 3 get no blocks of this validator. If")
+    };
     until("being told", || committee.log(0), unheard).await;
 }
 

@@ -114,29 +114,38 @@ impl Directory {
         me.context("the encryption key is no member's any more: join again")
     }
 
-    /// The same with the encryption key that still opens: the one that is named, or else that of a folder which was moved or copied.
+    /// The same with the encryption key of a folder that was moved or copied, if the one that is named is not there, or is erased while
+    /// that one opens.
     #[must_use]
     pub fn with_key_at_hand(mut self) -> Self {
         let named = &self.member.encryption_keystore;
-        if (!named.exists() || is_erased(named))
-            && let Some(key) = self.key_beside()
-        {
+        let key = match named.try_exists() {
+            Ok(false) => self
+                .open_key_beside()
+                .or_else(|| self.keys_beside().into_iter().next()),
+            Ok(true) if is_erased(named) => self.open_key_beside(),
+            Ok(true) | Err(_) => None,
+        };
+        if let Some(key) = key {
             self.member.encryption_keystore = key;
             self.member.identity_keystore.take_if(|path| !path.exists());
         }
         self
     }
 
-    /// A member's encryption key that opens, where it lies if its folder was moved or copied with this directory in it.
-    pub fn key_beside(&self) -> Option<PathBuf> {
+    /// The encryption key of a folder that was moved or copied with this directory in it, unless it is erased.
+    pub fn open_key_beside(&self) -> Option<PathBuf> {
+        self.keys_beside().into_iter().find(|key| !is_erased(key))
+    }
+
+    /// Key stores that lie beside this directory as the named one lay, and have its key; any member's, if that one is gone.
+    fn keys_beside(&self) -> Vec<PathBuf> {
         let (named, here) = (
             &self.member.encryption_keystore,
-            self.path.canonicalize().ok()?,
+            self.path.canonicalize().ok(),
         );
-        let (original, members) = (
-            keys::encryption_public(named).ok(),
-            &self.ceremony.definition().members,
-        );
+        let original = keys::encryption_public(named).ok();
+        let members = &self.ceremony.definition().members;
         let is_meant = |found| match original {
             Some(original) => found == original,
             None => members.iter().any(|member| member.encryption_key == found),
@@ -144,8 +153,10 @@ impl Directory {
         let ends = named
             .ancestors()
             .filter_map(|above| named.strip_prefix(above).ok());
-        let mut places = ends.filter_map(|end| here.parent()?.join(end).canonicalize().ok());
-        places.find(|place| keys::encryption_public(place).is_ok_and(is_meant) && !is_erased(place))
+        let places = ends.filter_map(|end| here.as_ref()?.parent()?.join(end).canonicalize().ok());
+        places
+            .filter(|place| keys::encryption_public(place).is_ok_and(is_meant))
+            .collect()
     }
 
     /// The directory that a share lies in, if that is one.

@@ -30,6 +30,8 @@ const ANSWER: Duration = Duration::from_secs(10);
 const HEIGHTS_MAX: u64 = 100;
 /// How many rounds a peer may be above the last block that it has of a validator which takes part.
 const ROUNDS_MAX: u64 = 100;
+/// How long such a peer is given to get the next one.
+const NEXT_BLOCK: Duration = Duration::from_secs(2);
 
 /// What came of going to one address.
 enum Met {
@@ -44,6 +46,8 @@ struct Greeting {
     hello: HelloResponse,
     /// By how many milliseconds this machine's clock is ahead of the peer's, if it told.
     ahead: Option<i64>,
+    /// Whether it goes on without blocks of this validator, which runs.
+    is_deaf: bool,
 }
 
 /// Goes to peers: as a stranger to see who is there, and as the validator to ask how they are.
@@ -52,6 +56,7 @@ struct Visitor {
     stranger: PeerTls,
     member: Option<PeerTls>,
     hello: HelloRequest,
+    process: Process,
 }
 
 /// Looks at all peers.
@@ -64,7 +69,7 @@ pub(super) async fn look(
     let Some((genesis, committee)) = &known.chain else {
         return;
     };
-    let visitor = match Visitor::new(config, known, genesis, committee) {
+    let visitor = match Visitor::new(config, known, genesis, committee, process) {
         Ok(visitor) => visitor,
         Err(error) => return found.push(Finding::fail("peers", error.to_string())),
     };
@@ -94,15 +99,22 @@ pub(super) async fn look(
     for (peer, met) in &met {
         found.push(judge(committee, peer, met, newest));
     }
-    if process == Process::Runs {
-        let deaf = met.iter().filter(|(_, met)| is_deaf(met));
-        let deaf = deaf.map(|(peer, _)| name(committee, &peer.identity));
-        found.extend(unheard(&deaf.collect::<Vec<_>>()));
-    }
+    let deaf = met
+        .iter()
+        .filter(|(_, met)| matches!(met, Met::Greeting(it) if it.is_deaf));
+    let deaf: Vec<_> = deaf
+        .map(|(peer, _)| name(committee, &peer.identity))
+        .collect();
+    found.extend(unheard(&deaf, committee.faults()));
     if let Some((_, me)) = known.seat() {
         let there = |identity: &IdentityKey| {
             let met = met.iter().find(|(peer, _)| peer.identity == *identity);
-            met.map(|(_, met)| !matches!(met, Met::Fault(_)))
+            met.map(|(_, met)| match met {
+                Met::Fault(_) => false,
+                // It stands by.
+                Met::Refused(status) => status.code() != Code::Unimplemented,
+                Met::Seen | Met::Greeting(_) => true,
+            })
         };
         found.extend(quorum(committee, me, there));
     }
@@ -122,6 +134,7 @@ impl Visitor {
         known: &Known,
         genesis: &Genesis,
         committee: &Committee,
+        process: Process,
     ) -> Result<Self, TlsError> {
         let (chain, shard) = (genesis.chain_id(), genesis.shard);
         let listed = || config.peers.iter().map(|peer| peer.identity);
@@ -146,6 +159,7 @@ impl Visitor {
                 process: 0,
                 visits: true,
             },
+            process,
         })
     }
 
@@ -176,7 +190,19 @@ impl Visitor {
         let now = before.midpoint(unix_millis());
         let ahead = |theirs| now.cast_signed().saturating_sub_unsigned(theirs);
         let ahead = hello.clock_ms.map(ahead);
-        Ok(Greeting { hello, ahead })
+        let held = hello.caller_highest_round();
+        let lacks = hello.own_round().saturating_sub(held) > ROUNDS_MAX;
+        // Blocks of a validator that catches up are old, and they come.
+        let is_deaf = lacks && self.process == Process::Runs && {
+            tokio::time::sleep(NEXT_BLOCK).await;
+            let later = client.hello(self.hello.clone()).await?.into_inner();
+            later.caller_highest_round() == held
+        };
+        Ok(Greeting {
+            hello,
+            ahead,
+            is_deaf,
+        })
     }
 }
 
@@ -199,21 +225,14 @@ impl Newest {
     }
 }
 
-/// Whether a peer has gone on without blocks of this validator.
-fn is_deaf(met: &Met) -> bool {
-    let lacks = |hello: &HelloResponse| {
-        hello
-            .own_round()
-            .saturating_sub(hello.caller_highest_round())
-    };
-    matches!(met, Met::Greeting(Greeting { hello, .. }) if lacks(hello) > ROUNDS_MAX)
-}
-
 /// A validator reads from its peers and they from it: it can be in step while nobody reaches it.
-fn unheard(by: &[String]) -> Option<Finding> {
+fn unheard(by: &[String], liars: u16) -> Option<Finding> {
+    let word = match by.len() > liars.into() {
+        true => "",
+        false => ", by their word, and so few may lie",
+    };
     let says = format!(
-        "peers {} have no recent block of this validator. If it is ready, they do not reach it: they need its address in their `peers`, \
-         and its port open",
+        "peers {} get no blocks of this validator{word}. If it is ready, they need its address in their `peers`, and its port open",
         by.join(", ")
     );
     (!by.is_empty()).then(|| Finding::warn("own blocks", says))

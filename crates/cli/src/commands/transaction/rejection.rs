@@ -32,7 +32,8 @@ pub(super) async fn explain(
             ));
         }
         Body::Send { post: true, .. } if is_rejected_with(&failure, RejectCode::BadEncoding) => {
-            return failure.context("this network has no market: leave --post out");
+            return failure
+                .context("this network has no market, or lives under rules 1: leave --post out");
         }
         Body::Send { from, .. }
         | Body::SubmitAtomic { from, .. }
