@@ -22,6 +22,12 @@ MOVE = Decimal("0.0002")  # how far the mark may move before the quotes follow
 GOOD_MS = 30_000  # an order that nobody cancels ends by itself
 
 
+class Refused(Exception):
+    def __init__(self, method: str, error: dict) -> None:
+        super().__init__(f"{method}: {error['name']}: {error['message']}")
+        self.after = error.get("after")
+
+
 class Venue:
     """JSON-RPC over WebSocket: answers have the id of their call, everything else comes from a channel."""
 
@@ -44,7 +50,7 @@ class Venue:
         while (message := json.loads(self.socket.recv())).get("id") != self.calls:
             self.news.append(message["params"])
         if "error" in message:
-            raise ValueError(f"{method}: {message['error']['name']}: {message['error']['message']}")
+            raise Refused(method, message["error"])
         return message["result"]
 
     def next(self) -> tuple[str, dict]:
@@ -64,7 +70,7 @@ class Maker:
         account = venue.signer.account
         tick = next(Decimal(of["tick"]) for of in venue.call("instruments") if of["instrument"] == INSTRUMENT)
         venue.call("subscribe", channels=[f"ticker.{INSTRUMENT}", f"fills.{account}"])
-        while fills := venue.call("fills", account=account, after=self.report):  # while nobody listened
+        while fills := self.missed(venue):
             for fill in fills:
                 self.hear(fill)
         self.mark = mark = Decimal(0)
@@ -77,6 +83,17 @@ class Maker:
             if mark and (abs(mark - self.mark) > MOVE * mark or time.monotonic() - self.quoted > GOOD_MS / 2_000):
                 self.quote(venue, mark, tick)
 
+    def missed(self, venue: Venue) -> list[dict]:
+        """What was reported while nobody listened, as far as the venue remembers."""
+        try:
+            return venue.call("fills", account=venue.signer.account, after=self.report)
+        except Refused as refused:
+            if refused.after is None:
+                raise
+            print(refused, flush=True)
+            self.report = refused.after
+            return self.missed(venue)
+
     def quote(self, venue: Venue, mark: Decimal, tick: Decimal) -> None:
         """Takes the old quotes away and puts one on each side of the mark."""
         venue.call("cancel_all", account=venue.signer.account)
@@ -85,7 +102,7 @@ class Maker:
             order = venue.sign(side, LOTS, int(price * 10**8), time.time_ns() // 1_000)
             try:
                 venue.call("order", order=order, post_only=True)
-            except ValueError as refused:  # it would trade at once, or the line of credit is used up
+            except Refused as refused:  # it would trade at once, or the line of credit is used up
                 print(refused, flush=True)
         self.mark, self.quoted = mark, time.monotonic()
 
@@ -98,7 +115,7 @@ class Maker:
             self.settled[fill["trade"]] = fill["lots"] if fill["side"] == "buy" else -fill["lots"]
         elif fill["state"] == "void":
             self.settled.pop(fill["trade"], None)
-        print(f"{fill['state']:9} {fill['side']:4} {fill['lots']} at {fill['price']}, position {sum(self.settled.values())}", flush=True)
+        print(f"{fill['state']:9} {fill['side']:4} {fill['lots']} at {fill['price']}, net of those heard {sum(self.settled.values())}", flush=True)
 
 
 if __name__ == "__main__":
@@ -110,5 +127,7 @@ if __name__ == "__main__":
                 maker.run(Venue(socket, signer))
         except (ConnectionClosed, OSError):
             time.sleep(1)  # quotes rest until they expire, and the venue remembers what they traded
+        except Refused as refused:
+            sys.exit(str(refused))
         except KeyboardInterrupt:
             break

@@ -98,7 +98,7 @@ async fn explain(args: &MarginExplainArgs, endpoint: &str, json: bool) -> Result
 fn from_file(path: &Path) -> Result<(Facts, String), Failure> {
     let name = path.display();
     let text = read_text(path)
-        .with_context(|| format!("cannot read {name}"))
+        .with_context(|| format!("cannot read {name}, which is no account's id either: that has 64 hexadecimal digits"))
         .or_fail(Kind::File)?;
     let file: File = toml::from_str(&text)
         .with_context(|| format!("{name} is not what `quorate margin` reads"))

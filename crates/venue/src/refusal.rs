@@ -2,6 +2,8 @@
 
 use quorate_types::RejectCode;
 
+use crate::message::decimal;
+
 /// Why a request is refused. Codes of the market keep their numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
@@ -32,7 +34,7 @@ pub enum Refusal {
         last: u64,
     },
     /// An order that must not trade at once would.
-    #[error("it would trade at once, at {price} e-8")]
+    #[error("it would trade at once, at {}", decimal(*price))]
     WouldTrade {
         /// At which price, in 1e-8 quote.
         price: i64,
@@ -40,9 +42,28 @@ pub enum Refusal {
     /// No such order of the account rests here.
     #[error("no such order rests here: it was filled, cancelled, or never came")]
     NoOrder,
+    /// Reports are asked for of which some are gone.
+    #[error(
+        "reports up to {after} are forgotten: `quorate account show` has the position, and later ones can be asked for"
+    )]
+    Forgotten {
+        /// The account's last one that is.
+        after: u64,
+    },
     /// The market would refuse it.
-    #[error("{0}")]
+    #[error("{}", of_order(*.0))]
     Market(RejectCode),
+}
+
+/// What a code of the market means for an order.
+fn of_order(code: RejectCode) -> String {
+    match code {
+        RejectCode::KeyScope => "the order is signed for another venue".into(),
+        RejectCode::OrderExpired => "the order has expired, or does within 5 s".into(),
+        RejectCode::BudgetExceeded => "the account has no line of credit with this venue, has revoked it, or too little of it is left: \
+                                       `quorate margin grant`".into(),
+        code => code.to_string(),
+    }
 }
 
 impl Refusal {
@@ -59,6 +80,7 @@ impl Refusal {
             Self::Nonce { .. } => 7,
             Self::WouldTrade { .. } => 8,
             Self::NoOrder => 9,
+            Self::Forgotten { .. } => 10,
             Self::Market(code) => code.number(),
         }
     }
@@ -76,6 +98,7 @@ impl Refusal {
             Self::Nonce { .. } => "Nonce",
             Self::WouldTrade { .. } => "WouldTrade",
             Self::NoOrder => "NoOrder",
+            Self::Forgotten { .. } => "Forgotten",
             Self::Market(code) => code.name(),
         }
     }

@@ -10,12 +10,17 @@ use quorate_types::{
 use crate::limits::{ACCOUNTS_MAX, OPEN_FILLS_MAX, ORDERS_MAX, PAST_FILLS_MAX};
 use crate::state::{Due, Past, Resting, State};
 
-/// An account and the nonce of its last order.
+/// An account, the nonce of its last order, and its last report that is forgotten.
 struct Client {
     account: AccountId,
     nonce: u64,
+    forgotten: u64,
 }
-codec_struct!(Client { account, nonce });
+codec_struct!(Client {
+    account,
+    nonce,
+    forgotten
+});
 
 struct Order {
     signed: SignedOrder,
@@ -81,7 +86,7 @@ fn most(limit: usize) -> u32 {
 
 impl State {
     /// The version of the encoding.
-    const VERSION: u16 = 2;
+    const VERSION: u16 = 3;
 }
 
 impl Encode for State {
@@ -95,6 +100,7 @@ impl Encode for State {
         let clients = self.clients.iter().map(|(account, client)| Client {
             account: *account,
             nonce: client.nonce,
+            forgotten: client.forgotten,
         });
         encode_list(&clients.collect::<Vec<_>>(), out);
         let orders = self.orders.values().map(|resting| Order {
@@ -136,7 +142,8 @@ impl Decode for State {
         };
         let clients: Vec<Client> = reader.list("clients", most(ACCOUNTS_MAX))?;
         for client in clients {
-            state.clients.entry(client.account).or_default().nonce = client.nonce;
+            let known = state.clients.entry(client.account).or_default();
+            (known.nonce, known.forgotten) = (client.nonce, client.forgotten);
         }
         let orders: Vec<Order> = reader.list("orders", most(ORDERS_MAX))?;
         for order in orders {

@@ -11,6 +11,7 @@ use quorate_types::{
 use crate::book::{Book, Place};
 use crate::limits::PAST_FILLS_MAX;
 use crate::record::{Batched, Record};
+use crate::refusal::Refusal;
 use crate::trade::{At, End, Party, Trade};
 
 /// An order that rests.
@@ -40,6 +41,8 @@ pub(crate) struct Client {
     pub(crate) nonce: u64,
     /// Orders that rest.
     pub(crate) orders: PagedSet<Hash32>,
+    /// The highest report of its trades that are forgotten; 0 if none is.
+    pub(crate) forgotten: u64,
 }
 
 /// A trade as the chain must see it.
@@ -115,6 +118,17 @@ impl State {
     #[must_use]
     pub fn is_client(&self, account: &AccountId) -> bool {
         self.clients.contains_key(account)
+    }
+
+    /// Requires that every report to an account after this one is remembered.
+    ///
+    /// # Errors
+    /// [`Refusal::Forgotten`].
+    pub fn require_remembered(&self, account: &AccountId, report: u64) -> Result<(), Refusal> {
+        match self.clients.get(account).map(|client| client.forgotten) {
+            Some(after) if after > report => Err(Refusal::Forgotten { after }),
+            _ => Ok(()),
+        }
     }
 
     /// Whose orders rest, and whose trades are under way, or would be again after a loss.
@@ -326,8 +340,12 @@ impl State {
         while let Some(oldest) = self.past.front()
             && self.trades.len() >= kept + oldest.batched.trades.len()
         {
-            for trade in &oldest.batched.trades {
-                self.trades.remove(trade);
+            let trades = oldest.batched.trades.iter();
+            for trade in trades.filter_map(|trade| self.trades.remove(trade)) {
+                for party in &trade.parties {
+                    let client = self.clients.entry(party.account).or_default();
+                    client.forgotten = client.forgotten.max(trade.last_report());
+                }
             }
             self.past.pop_front();
         }

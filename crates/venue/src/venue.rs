@@ -231,11 +231,16 @@ impl Venue {
 
     /// Takes what is left of an order out of its book.
     fn close(&mut self, order: Hash32, why: Why) {
+        self.touch(&order);
+        self.close_unseen(order, why);
+    }
+
+    /// The same of one that no book has shown.
+    fn close_unseen(&mut self, order: Hash32, why: Why) {
         let Some(resting) = self.state.orders.get(&order) else {
             return;
         };
         let (account, left) = (resting.signed.order.account, resting.left);
-        self.touch(&order);
         self.record(Record::Closed(order));
         self.effects.closed.push(Closed {
             account,

@@ -58,9 +58,11 @@ pub(crate) async fn show(
             parameters: (&next).into(),
         }),
     };
+    let mut feeds = BTreeMap::new();
     for id in market.feeds.iter().map(|feed| feed.id) {
         let feed = state.require(EntryKey::Feed(id))?;
         shown.feeds.push(ShownFeed::new(id, &feed, clock.now_ms));
+        feeds.insert(id, feed);
     }
     for id in assets {
         let asset = state.require(EntryKey::Asset(id))?;
@@ -71,7 +73,10 @@ pub(crate) async fn show(
             // Listed above this height.
             None => {}
             Some(it) if it.life == Life::Purged && !all => shown.paid_out += 1,
-            Some(it) => shown.instruments.push(ShownInstrument::new(id, &it, mark)),
+            Some(it) => {
+                let instrument = ShownInstrument::new(id, &it, mark, feeds.get(&it.feed));
+                shown.instruments.push(instrument);
+            }
         }
     }
     output::print(json, &shown, Shown::text)?;

@@ -13,6 +13,7 @@ use quorate_rpc::types::v1::Verdict;
 use quorate_settlement::{Clock, Feed};
 use quorate_types::limits::FEEDS_MAX;
 use quorate_types::{AccountId, Decode, Encode, EntryKey, FeedId};
+use tonic::Code;
 
 use super::plot::{self, Figure, Point};
 use super::shown::{
@@ -34,7 +35,10 @@ pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, S
     };
     let mut settlement = SettlementServiceClient::new(client.channel());
     let answer = settlement.get_margin(within(request, DEADLINE)).await;
-    let answer = answer.map_err(|status| client.refused(&status))?;
+    let answer = answer.map_err(|status| match status.code() {
+        Code::Unimplemented => client.refused(&status).context("no market is served there"),
+        _ => client.refused(&status),
+    })?;
     let answer = answer.into_inner();
     let (mut facts, picture) = read(&answer).or_fail(Kind::Endpoint)?;
     for (facts, feed) in facts.feeds.iter_mut().zip(&answer.feeds) {
@@ -120,6 +124,7 @@ fn line_facts(line: &CreditLine) -> anyhow::Result<LineFacts> {
         venue: AccountId(array(&line.venue_id, "venue")?).to_hex(),
         feed: line.feed(),
         granted: quote(atoms(&line.granted_atoms)?),
+        left: quote(atoms(&line.left_atoms)?),
         ends_round: line.ends_round,
     })
 }

@@ -38,6 +38,8 @@ pub(super) struct LineFacts {
     pub(super) venue: String,
     pub(super) feed: u32,
     pub(super) granted: String,
+    /// In the scenario that has drawn most.
+    pub(super) left: String,
     /// The round from which a line that is revoked is gone.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) ends_round: Option<u64>,
@@ -168,10 +170,11 @@ impl Facts {
                     of.venue.clone(),
                     of.feed.to_string(),
                     of.granted.clone(),
+                    of.left.clone(),
                     ends,
                 ]
             });
-            let head = ["line of credit to", "feed", "granted", "ends"];
+            let head = ["line of credit to", "feed", "granted", "left", "ends"];
             let _ = write!(text, "\n{}\n", output::table(head, rows));
         }
         text

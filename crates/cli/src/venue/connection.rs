@@ -133,6 +133,10 @@ impl Connection {
                                 }
                             }
                         }
+                        Message::Binary(_) => {
+                            let refusal = Refusal::Malformed("requests are frames of text");
+                            asked.push_back(answer(Value::Null, None, Err(refusal)));
+                        }
                         Message::Close(_) => return Err(End::Left),
                         _ => {}
                     }

@@ -90,6 +90,18 @@ impl Desk {
                 let _ = reply.send(answer);
             }
             for (reply, channels) in waiting.caught_up {
+                let has_gap = |since: &Since| match since {
+                    (Channel::Fills(account), Some(report)) => self
+                        .venue
+                        .state()
+                        .require_remembered(account, *report)
+                        .is_err(),
+                    _ => false,
+                };
+                if channels.iter().any(has_gap) {
+                    // Its connection ends, and `fills` tells the client why.
+                    continue;
+                }
                 let told = channels.into_iter();
                 let told = told.flat_map(|(channel, number)| self.venue.catch_up(channel, number));
                 let _ = reply.send(told.collect());

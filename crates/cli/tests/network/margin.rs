@@ -70,8 +70,13 @@ impl Drop for Devnet {
 fn assert_shows_the_market(devnet: &Devnet) {
     let (shown, _) = devnet.typed("quorate market show", 0);
     assert_eq!(shown["instruments"][0]["kind"], "perpetual", "{shown}");
-    assert!(shown["instruments"][0]["mark"].is_string(), "{shown}");
-    assert!(shown["feeds"][0]["price"].is_string(), "{shown}");
+    // Both are for a unit of the underlying. The mark may be newer, also by a crash.
+    let prices = [
+        &shown["instruments"][0]["mark_price"],
+        &shown["feeds"][0]["price"],
+    ];
+    let [mark, price] = prices.map(|it| it.as_str().unwrap().parse::<f64>().unwrap());
+    assert!((0.5..2.0).contains(&(mark / price)), "{shown}");
     assert_eq!(shown["assets"][0]["asset"], 1, "{shown}");
     assert_eq!(shown["parameters"]["fee_ppm"], 200, "{shown}");
 }
@@ -90,7 +95,7 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
     let (key, venue) = flags.split_once(" --venue ").unwrap();
     let (venue, account) = (&venue[..64], devnet.explain.rsplit(' ').next().unwrap());
     let granted = || devnet.typed(&devnet.explain, 0).0["granted"].take();
-    let line = json!({ "venue": venue, "feed": 1, "granted": "400001.00" });
+    let line = json!({ "venue": venue, "feed": 1, "granted": "400001.00", "left": "400001.00" });
     assert_eq!(granted(), json!([line]));
     assert_shows_the_market(&devnet);
     let margin = |what: &str, code| {

@@ -178,6 +178,9 @@ pub struct CreditLine {
     /// The round from which it is gone; absent unless it is revoked.
     #[prost(uint64, optional, tag = "4")]
     pub ends_round: ::core::option::Option<u64>,
+    /// The least that is left of it in any scenario, in quote atoms.
+    #[prost(string, tag = "5")]
+    pub left_atoms: ::prost::alloc::string::String,
 }
 /// What an account's margin on one feed is.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -168,6 +168,19 @@ fn many_trades_make_no_state_that_cannot_be_read() {
         );
     }
     assert_eq!(desk.state.trades.len(), PAST_FILLS_MAX + BATCH);
+    // Whoever asks for what is gone is told from where on nothing is.
+    let (client, stranger) = (AccountId([1; 32]), AccountId([9; 32]));
+    let ends = desk.state.trades.values().filter_map(|trade| trade.end);
+    let after = ends.map(|end| end.report).min().unwrap() - 1;
+    let asked = |account, report| desk.state.require_remembered(account, report);
+    assert_eq!(
+        asked(&client, after - 1),
+        Err(crate::Refusal::Forgotten { after })
+    );
+    assert_eq!(
+        (asked(&client, after), asked(&stranger, 0)),
+        (Ok(()), Ok(()))
+    );
     desk.renew();
     assert!(desk.journal.anew.is_some());
     desk.assert_opens_again();

@@ -36,6 +36,9 @@ pub struct Fault {
     pub name: String,
     /// In words.
     pub message: String,
+    /// Of `Forgotten`: the report after which all are remembered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<u64>,
 }
 
 impl From<Refusal> for Fault {
@@ -44,6 +47,10 @@ impl From<Refusal> for Fault {
             code: refusal.number(),
             name: refusal.name().to_owned(),
             message: refusal.to_string(),
+            after: match refusal {
+                Refusal::Forgotten { after } => Some(after),
+                _ => None,
+            },
         }
     }
 }
@@ -148,7 +155,7 @@ pub struct FillShown {
     /// The height that certifies its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub height: Option<u64>,
-    /// The operation whose receipt proves it: `quorate proof receipt` gets that as a file.
+    /// The operation whose receipt proves it: `quorate proof get receipt` gets that as a file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<String>,
     /// Why it failed.
@@ -332,6 +339,7 @@ fn why(why: Why) -> Fault {
         code,
         name: name.to_owned(),
         message: message.to_owned(),
+        after: None,
     }
 }
 

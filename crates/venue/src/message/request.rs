@@ -201,7 +201,7 @@ fn of_account(value: Value) -> Result<(AccountId, AccountParams), Refusal> {
 }
 
 fn of_instrument(value: Value) -> Result<InstrumentId, Refusal> {
-    let params: InstrumentParams = params(value, "params: instrument, a number")?;
+    let params: InstrumentParams = params(value, "params: instrument, a number, and nothing else")?;
     Ok(InstrumentId(params.instrument))
 }
 

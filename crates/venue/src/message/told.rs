@@ -142,6 +142,7 @@ impl Venue {
                 value(&shown.collect::<Vec<_>>())
             }
             Request::Fills(account, after) => {
+                self.state().require_remembered(account, *after)?;
                 let trades = self.trades_since(*account, *after);
                 let mut fills = reports(&trades, *account, *after);
                 fills.truncate(LISTED_MAX);

@@ -42,7 +42,6 @@ impl Venue {
             match self.copy.as_mut()?.fill(&fill) {
                 Ok(()) => {
                     self.touch(&maker);
-                    self.touch(&taker);
                     self.record(Record::Matched {
                         maker,
                         taker,

@@ -81,8 +81,9 @@ impl Venue {
             Some(code) => Some(Why::Refused(code)),
             None => (manner == Manner::Immediate).then_some(Why::Immediate),
         };
+        // Only what rests is shown in the book: its price would tell everybody how far a taker had gone.
         match why {
-            Some(why) => self.close(id, why),
+            Some(why) => self.close_unseen(id, why),
             None => self.touch(&id),
         }
         Ok(Placed {

@@ -5,7 +5,7 @@ use quorate_venue::message::{Answer, Call, Channel, FillShown, PlacedShown, Requ
 use quorate_venue::{Manner, Refusal};
 use serde_json::{Value, json};
 
-use super::world::{ADA, BOB, NOW_MS, PERPETUAL, World};
+use super::world::{ADA, BOB, NOW_MS, ONE, PERPETUAL, World};
 
 #[test]
 fn requests_are_read_as_they_were_written_and_others_say_what_is_wrong() {
@@ -119,4 +119,24 @@ fn a_client_hears_of_each_trade_twice_and_sees_gaps_in_a_book() {
     );
     let unknown = ask(&mut world, &Request::Book(InstrumentId(9)));
     assert_eq!(unknown["bids"], json!([]));
+}
+
+#[test]
+fn a_book_shows_no_price_of_an_order_that_never_rested() {
+    let mut world = World::new();
+    let mut changes = |who, lots, price, manner| {
+        let order = world.draft(who, lots, price);
+        let signed = world.sign(who, order);
+        world.venue.order(&signed, manner, NOW_MS).unwrap();
+        let books = world.effects().books.into_iter();
+        books.map(|it| (it.bids, it.asks)).collect::<Vec<_>>()
+    };
+    let ask = |lots| [(vec![], vec![(2_001 * ONE, lots)])];
+    assert_eq!(changes(ADA, -3, 2_001, Manner::Limit), ask(3));
+    assert_eq!(changes(BOB, 2, 2_050, Manner::Limit), ask(1));
+    assert_eq!(changes(BOB, 2, 2_000, Manner::Immediate), []);
+    // It would trade with itself.
+    assert_eq!(changes(ADA, 1, 2_030, Manner::Limit), []);
+    let rest = (vec![(2_010 * ONE, 4)], vec![(2_001 * ONE, 0)]);
+    assert_eq!(changes(BOB, 5, 2_010, Manner::Limit), [rest]);
 }

@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
-use quorate_console::decimal::{self, LOT_PLACES, price, quote};
+use quorate_console::decimal::{self, LOT_PLACES, PRICE_PLACES, price, quote};
 use quorate_console::output;
 use quorate_console::time::{date_of, time_of};
 use quorate_files::genesis_file::ParametersDocument;
-use quorate_margin::Terms;
+use quorate_margin::{SCALE, Terms};
 use quorate_settlement::{Asset, Feed, Instrument, Life};
 use quorate_types::{AssetId, FeedId, InstrumentId};
 use serde::Serialize;
@@ -40,6 +40,12 @@ pub(super) struct ShownFeed {
     feed: u32,
     price: Option<String>,
     age_ms: Option<u64>,
+    /// An older price is stale.
+    age_most_ms: u64,
+    /// A larger jump halts the feed.
+    band_bp: u32,
+    /// From one scenario's price to the next, in 1e-4 of the logarithm.
+    grid_step: u32,
     /// Why nothing can rest on the price.
     out: Option<String>,
 }
@@ -55,8 +61,13 @@ pub(super) struct ShownInstrument {
     /// Units of the underlying.
     lot: String,
     tick: String,
-    /// Of one lot, in the validator's newest state: its word.
-    mark: Option<String>,
+    /// For a unit of the underlying, like all prices. Of the validator's newest state: its word.
+    mark_price: Option<String>,
+    /// What the long of a perpetual pay for the oracle's last round, as a part of the price.
+    funding_rate: Option<String>,
+    /// Margin beyond the scan for each lot that is held, and on top of that for each that is held short.
+    per_lot: String,
+    short_minimum: String,
     open_interest: u64,
     open_interest_cap: u64,
     /// `listed`, `trading`, `expired`, `settled` or `purged`.
@@ -88,24 +99,36 @@ impl ShownFeed {
             feed: id.0,
             price: last.map(|last| price(last.price)),
             age_ms: last.map(|last| now_ms.saturating_sub(last.timestamp_ms)),
+            age_most_ms: feed.age_most_ms,
+            band_bp: feed.band_bp,
+            grid_step: feed.grid_step,
             out: feed.fresh_round(now_ms).err().map(|code| code.to_string()),
         }
     }
 
-    fn row(&self) -> [String; 4] {
+    fn row(&self) -> [String; 7] {
         let age = self.age_ms.map(|ms| format!("{} s", ms / 1_000));
         let out = self.out.as_ref().map(|why| format!("no: {why}"));
         [
             self.feed.to_string(),
             self.price.clone().unwrap_or_default(),
             age.unwrap_or_default(),
+            format!("{} s", self.age_most_ms / 1_000),
+            percent(self.band_bp),
+            percent(self.grid_step),
             out.unwrap_or_else(|| "yes".into()),
         ]
     }
 }
 
 impl ShownInstrument {
-    pub(super) fn new(id: InstrumentId, of: &Instrument, mark: Option<i64>) -> Self {
+    /// `mark` is what a lot is worth, in quote atoms.
+    pub(super) fn new(
+        id: InstrumentId,
+        of: &Instrument,
+        mark: Option<i64>,
+        feed: Option<&Feed>,
+    ) -> Self {
         let terms = of.contract.terms();
         let (kind, strike) = match terms {
             Terms::Call { strike, .. } => ("call", Some(strike)),
@@ -120,15 +143,22 @@ impl ShownInstrument {
             Life::Settled { price } => ("settled", Some(price)),
             Life::Purged => ("purged", None),
         };
+        let lot = i128::from(of.contract.multiplier());
+        let last = feed.and_then(|feed| feed.last.as_ref());
+        let funding = last.and_then(|last| last.funding.iter().find(|it| it.instrument == id));
         Self {
             instrument: id.0,
             feed: of.feed.0,
             kind,
             strike: strike.map(price),
             expiry_ms: terms.expiry_ms(),
-            lot: decimal::show(of.contract.multiplier().into(), LOT_PLACES),
+            lot: decimal::show(lot, LOT_PLACES),
             tick: price(of.tick),
-            mark: mark.map(|atoms| quote(atoms.into())),
+            mark_price: mark
+                .map(|atoms| decimal::show(i128::from(atoms) * SCALE / lot, PRICE_PLACES)),
+            funding_rate: funding.map(|it| price(it.rate)),
+            per_lot: quote(of.add_on.per_lot.into()),
+            short_minimum: quote(of.add_on.short_per_lot.into()),
             open_interest: of.open_interest,
             open_interest_cap: of.open_interest_cap,
             life,
@@ -138,16 +168,18 @@ impl ShownInstrument {
 
     fn row(&self) -> [String; 9] {
         let strike = self.strike.as_ref().map(|strike| format!(" at {strike}"));
+        let funding = self.funding_rate.as_ref();
+        let funding = funding.map(|rate| format!("never; last funding {rate}"));
         let settled = self.settlement_price.as_ref();
         let settled = settled.map(|price| format!(" at {price}"));
         [
             self.instrument.to_string(),
             self.feed.to_string(),
             format!("{}{}", self.kind, strike.unwrap_or_default()),
-            self.expiry_ms.map(date_of).unwrap_or_default(),
+            self.expiry_ms.map(date_of).or(funding).unwrap_or_default(),
             self.lot.clone(),
             self.tick.clone(),
-            self.mark.clone().unwrap_or_default(),
+            self.mark_price.clone().unwrap_or_default(),
             output::grouped(self.open_interest),
             format!("{}{}", self.life, settled.unwrap_or_default()),
         ]
@@ -171,10 +203,10 @@ impl ShownAsset {
 
     fn row(&self) -> [String; 5] {
         let counts = self.collateral.as_ref().map(|it| {
-            let [initial, maintenance] = [it.haircut_initial_bp, it.haircut_maintenance_bp]
-                .map(|bp| decimal::show(bp.into(), 2));
+            let [initial, maintenance] =
+                [it.haircut_initial_bp, it.haircut_maintenance_bp].map(percent);
             format!(
-                "by feed {}, less {initial} % ({maintenance} % for maintenance)",
+                "by feed {}, less {initial} ({maintenance} for maintenance)",
                 it.feed
             )
         });
@@ -200,11 +232,16 @@ impl Shown {
             ("verified", verified),
         ]);
         let feeds = self.feeds.iter().map(ShownFeed::row);
-        let _ = writeln!(
-            text,
-            "{}",
-            output::table(["feed", "price", "age", "can be traded on"], feeds)
-        );
+        let head = [
+            "feed",
+            "price",
+            "age",
+            "stale after",
+            "halted by a jump of",
+            "step of scenarios",
+            "can be traded on",
+        ];
+        let _ = writeln!(text, "{}", output::table(head, feeds));
         text += &self.instruments();
         let head = [
             "asset",
@@ -215,7 +252,8 @@ impl Shown {
         ];
         let assets = self.assets.iter().map(ShownAsset::row);
         let _ = writeln!(text, "{}", output::table(head, assets));
-        text + &parameters(&self.parameters, self.next.as_ref())
+        text + "Parameters, by their names in a market's settings:\n"
+            + &parameters(&self.parameters, self.next.as_ref())
     }
 
     fn instruments(&self) -> String {
@@ -226,7 +264,7 @@ impl Shown {
             "expires",
             "lot",
             "tick",
-            "mark of a lot",
+            "mark price",
             "open lots",
             "life",
         ];
@@ -245,6 +283,10 @@ impl Shown {
         }
         text
     }
+}
+
+fn percent(basis_points: u32) -> String {
+    format!("{} %", decimal::show(basis_points.into(), 2))
 }
 
 /// A line for each, with what it will be if that differs.

@@ -145,6 +145,7 @@ pub(super) fn margin(account: AccountId, of: &PendingReasons) -> v1::GetMarginRe
         venue_id: Bytes::copy_from_slice(&key.venue.0),
         feed: Some(key.feed.0),
         granted_atoms: line.granted.to_string(),
+        left_atoms: line.left.iter().min().copied().unwrap_or(0).to_string(),
         ends_round: line.ends.map(|round| round.0),
     });
     v1::GetMarginResponse {
