@@ -45,7 +45,10 @@ impl Carried {
                 self.lost = false;
             }
             // Own blocks that others may still need lie above the point: none of the log is left to be in doubt.
-            Logged::Block(_) | Logged::Coin { .. } | Logged::Doubtful { .. } => {}
+            Logged::Block(_)
+            | Logged::Coin { .. }
+            | Logged::Doubtful { .. }
+            | Logged::Certified(_) => {}
         }
     }
 

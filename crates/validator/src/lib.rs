@@ -45,7 +45,7 @@ pub use guard::Greeting;
 pub use job::{Job, Verdicts, Verification};
 pub use pool::{Pool, PoolFull, PoolLimits, Taken};
 pub use quorate_consensus::{InventoryPart, Proposal};
-pub use record::{Logged, LoggedError, Record};
+pub use record::{Logged, LoggedError, Record, Seal};
 pub use step::{Effect, Input};
 pub use validator::{CHECKPOINT_HEIGHTS, Resume, Validator};
 pub use verdict::{Candidate, CandidateVerdict, CoinVerdict, Deceit, Proof, Signed};

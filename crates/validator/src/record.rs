@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use quorate_consensus::VerifiedBlock;
 use quorate_types::{
-    Block, CodecError, Decode, Encode, HeaderHash, Height, Reader, Round, Signature,
+    Block, Certificate, CodecError, Decode, Encode, HeaderHash, Height, Reader, Round, Signature,
+    codec_struct,
 };
 
 const BLOCK: u8 = 1;
@@ -12,6 +13,7 @@ const VOTE: u8 = 3;
 const LOST: u8 = 4;
 const PROPOSED_PAST: u8 = 5;
 const DOUBTFUL: u8 = 6;
+const CERTIFIED: u8 = 7;
 
 /// A record to append to the log.
 #[derive(Clone, Debug)]
@@ -45,6 +47,35 @@ pub enum Record {
         /// The round.
         round: Round,
     },
+    /// What makes a certificate of a header that the log brings back: only a quorum could sign it again. The driver writes it, and
+    /// offers the certificate after recovery.
+    Certified(Seal),
+}
+
+/// A certificate without its header.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Seal {
+    /// The header's height.
+    pub height: Height,
+    /// Its hash, which tells a lost committee's header from what its heirs execute at the same height.
+    pub header_hash: HeaderHash,
+    /// The committee's signature.
+    pub signature: Signature,
+}
+codec_struct!(Seal {
+    height,
+    header_hash,
+    signature
+});
+
+impl From<&Certificate> for Seal {
+    fn from(certificate: &Certificate) -> Self {
+        Self {
+            height: certificate.header.height,
+            header_hash: certificate.header.hash(),
+            signature: certificate.signature,
+        }
+    }
 }
 
 impl Record {
@@ -58,6 +89,7 @@ impl Record {
             Self::Lost => LOST,
             Self::ProposedPast { .. } => PROPOSED_PAST,
             Self::Doubtful { .. } => DOUBTFUL,
+            Self::Certified(_) => CERTIFIED,
         }
     }
 
@@ -81,6 +113,7 @@ impl Record {
             }
             Self::Lost => Bytes::new(),
             Self::ProposedPast { round } | Self::Doubtful { round } => round.to_bytes().into(),
+            Self::Certified(seal) => seal.to_bytes().into(),
         }
     }
 }
@@ -116,6 +149,8 @@ pub enum Logged {
         /// The round.
         round: Round,
     },
+    /// See [`Record::Certified`].
+    Certified(Seal),
 }
 
 /// Why a record of the log cannot be read.
@@ -169,6 +204,7 @@ impl Logged {
                 let round = Round::from_bytes(&bytes).map_err(codec)?;
                 Ok(Self::Doubtful { round })
             }
+            CERTIFIED => Seal::from_bytes(&bytes).map(Self::Certified).map_err(codec),
             kind => Err(LoggedError::Kind { kind }),
         }
     }
@@ -195,6 +231,7 @@ impl Logged {
             Self::Lost => Record::Lost,
             Self::ProposedPast { round } => Record::ProposedPast { round },
             Self::Doubtful { round } => Record::Doubtful { round },
+            Self::Certified(seal) => Record::Certified(seal),
         })
     }
 
@@ -213,9 +250,11 @@ impl Logged {
         match self {
             Self::Block(block) => Some(block.round()),
             Self::Coin { round, .. } => Some(*round),
-            Self::Vote { .. } | Self::Lost | Self::ProposedPast { .. } | Self::Doubtful { .. } => {
-                None
-            }
+            Self::Vote { .. }
+            | Self::Lost
+            | Self::ProposedPast { .. }
+            | Self::Doubtful { .. }
+            | Self::Certified(_) => None,
         }
     }
 }
@@ -267,7 +306,7 @@ mod tests {
             Logged::decode(doubtful.kind(), doubtful.payload()),
             Ok(Logged::Doubtful { round: Round(12) })
         ));
-        for kind in [BLOCK, COIN, VOTE, LOST, PROPOSED_PAST, DOUBTFUL] {
+        for kind in [BLOCK, COIN, VOTE, LOST, PROPOSED_PAST, DOUBTFUL, CERTIFIED] {
             let short = Logged::decode(kind, Bytes::from_static(&[1, 0, 3]));
             assert!(
                 matches!(short, Err(LoggedError::Codec { .. })),

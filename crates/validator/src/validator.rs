@@ -174,6 +174,7 @@ impl Validator {
             } => {
                 self.votes.insert(height, header_hash);
             }
+            Record::Certified(_) => {}
             Record::Lost => self.guard.recover_lost(),
             Record::Doubtful { round } => self.own_blocks.doubt(round),
             Record::ProposedPast { round } => {

@@ -2,7 +2,7 @@
 
 use quorate_consensus::Verifier;
 use quorate_types::{Block, HeaderHash, Height, Round, Signature};
-use quorate_validator::{Logged, Record};
+use quorate_validator::{Logged, Record, Seal};
 
 use crate::Target;
 use crate::samples::chain::CHAIN;
@@ -23,6 +23,11 @@ pub(super) fn targets() -> Vec<Target> {
                 Record::ProposedPast { round: Round(11) },
                 Record::Doubtful { round: Round(12) },
                 Record::Block(CHAIN.blocks[0].clone()),
+                Record::Certified(Seal {
+                    height: Height(9),
+                    header_hash: HeaderHash([6; 32]),
+                    signature: Signature([5; 48]),
+                }),
             ];
             let bytes = small.iter().map(|record| {
                 let payload = record.payload();
@@ -61,6 +66,7 @@ fn record(bytes: &[u8]) -> bool {
             height,
             header_hash,
         },
+        Logged::Certified(seal) => Record::Certified(seal),
         Logged::Lost => Record::Lost,
         Logged::ProposedPast { round } => Record::ProposedPast { round },
         Logged::Doubtful { round } => Record::Doubtful { round },

@@ -35,6 +35,7 @@ use self::stored::{
 };
 use super::error::NodeError;
 use super::pruning::Floor;
+pub(crate) use certificates::Seals;
 pub(crate) use stored::{highest_header, put_certificate};
 
 /// How many heights below the certified one keep a snapshot of the state, for reads with proofs under a slightly older

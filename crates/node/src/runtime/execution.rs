@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::Duration;
 
 use quorate_consensus::Checkpoint;
@@ -55,8 +55,6 @@ pub(crate) struct TablesItem {
 pub(crate) const TABLES_QUEUE: usize = 2;
 /// How long a node goes on after the end of a term, so that its last share leaves.
 const LINGER: Duration = Duration::from_millis(50);
-/// How long certificates wait for a checkpoint before they are written by themselves.
-const KEEP_AFTER: Duration = Duration::from_secs(1);
 
 /// Runs the ledger until told to stop.
 pub(crate) fn run(
@@ -279,23 +277,9 @@ fn end_term(
     Ok(true)
 }
 
-/// Writes checkpoints into the tables until the executing thread is gone; and certificates in between, where the shard may be lost.
+/// Writes checkpoints into the tables until the executing thread is gone.
 pub(crate) fn run_tables(items: &Receiver<TablesItem>, shared: &Shared) {
-    let may_be_lost = shared.may_be_lost();
-    let mut kept = Height(0);
-    loop {
-        let item = items.recv_timeout(KEEP_AFTER);
-        if may_be_lost && item.is_err() {
-            match shared.archive.keep_certificates(kept) {
-                Ok(height) => kept = height,
-                Err(error) => return shared.fail(error),
-            }
-        }
-        let mut item = match item {
-            Ok(item) => item,
-            Err(RecvTimeoutError::Timeout) => continue,
-            Err(RecvTimeoutError::Disconnected) => break,
-        };
+    while let Ok(mut item) = items.recv() {
         if item.durable.recv().is_err() {
             // The log ended before that: the node stops, and a restart goes on from the checkpoint before.
             return;

@@ -14,7 +14,7 @@ use quorate_sync::Term;
 use quorate_types::{Block, Genesis, Round};
 use quorate_validator::{Effect, Input, Logged, Record, Resume, Validator};
 
-use super::archive::{Archive, Restored};
+use super::archive::{Archive, Restored, Seals};
 use super::error::NodeError;
 use super::shared::Shared;
 use super::{execution, term};
@@ -104,6 +104,7 @@ pub(crate) fn run(
         gc_round,
         shared,
         records: 0,
+        seals: Seals::default(),
     };
     let mut failed = None;
     wal.replay(replay_from, |record| {
@@ -114,7 +115,7 @@ pub(crate) fn run(
     if let Some(error) = failed {
         return Err(error);
     }
-    for certificate in shared.archive.kept_certificates()? {
+    for certificate in shared.archive.kept_certificates(&replay.seals)? {
         let from = shared.me;
         replay.step(Input::Certificate { from, certificate })?;
     }
@@ -132,6 +133,7 @@ struct Replay<'a> {
     gc_round: Round,
     shared: &'a Arc<Shared>,
     records: u64,
+    seals: Seals,
 }
 
 impl Replay<'_> {
@@ -141,6 +143,7 @@ impl Replay<'_> {
             return Ok(());
         }
         self.records += 1;
+        self.seals.note(&logged);
         let record = logged.into_record(|block| self.block(block, record.position))?;
         let mut out = Vec::new();
         let validator = &mut self.recovered.validator;

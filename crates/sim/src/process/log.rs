@@ -76,7 +76,8 @@ impl Process {
             | Record::Vote { .. }
             | Record::Lost
             | Record::ProposedPast { .. }
-            | Record::Doubtful { .. } => None,
+            | Record::Doubtful { .. }
+            | Record::Certified(_) => None,
         };
         let vote = match &record {
             Record::Vote {

@@ -1,14 +1,28 @@
 //! Certificates above the checkpoint. The log brings their heights back, but only a quorum can sign them again: who is left of a lost
 //! committee needs them to show where its shard goes on (SH20), and who has let another member join may be the last to have them.
+//! Where a shard may be lost its log has each one; the tables get them when a member joins, and when the term ends for heirs.
 
 use quorate_store::tables::{Batch, Table};
-use quorate_types::{Certificate, Decode, Encode, HeaderHash, Height, Reader, Signature};
+use quorate_types::{Certificate, Decode, Encode, Height, SortedMap};
+use quorate_validator::{Logged, Seal};
 
 use super::super::error::NodeError;
 use super::Archive;
 
-/// By height, a header's hash and the signature. The hash tells those of a lost committee from what its heirs execute at the same heights.
+/// By height, a header's hash and the signature. With the height in front that is a [`Seal`].
 const RECENT: Table = Table("recent_certificates");
+
+/// Those that a log has while it is read: the last one of each height.
+#[derive(Default)]
+pub(crate) struct Seals(SortedMap<Height, Seal>);
+
+impl Seals {
+    pub(crate) fn note(&mut self, logged: &Logged) {
+        if let Logged::Certified(seal) = logged {
+            self.0.insert(seal.height, *seal);
+        }
+    }
+}
 
 impl Archive {
     /// Writes down those above a height, and forgets those that the checkpoint has. Gives the height up to which they are kept now.
@@ -31,24 +45,31 @@ impl Archive {
         Ok(kept)
     }
 
-    /// Those that were kept of the heights that are executed again, in order and without a gap.
-    pub(crate) fn kept_certificates(&self) -> Result<Vec<Certificate>, NodeError> {
+    /// Those of the heights that are executed again which the log has, or which were kept here; in order and without a gap.
+    pub(crate) fn kept_certificates(&self, logged: &Seals) -> Result<Vec<Certificate>, NodeError> {
         let executed = self.read().executed.clone();
         let mut certificates = Vec::new();
         for (height, executed) in executed.range(self.certified().next()..) {
-            let Some(value) = self.tables.get(RECENT, &height.0.to_be_bytes())? else {
+            let hash = executed.header.hash();
+            let mut seals = logged
+                .0
+                .get(height)
+                .copied()
+                .into_iter()
+                .chain(self.kept_seal(*height)?);
+            let Some(Seal { signature, .. }) = seals.find(|seal| seal.header_hash == hash) else {
                 break;
             };
-            let mut reader = Reader::new(&value);
-            let kept = HeaderHash::decode(&mut reader)
-                .and_then(|hash| Ok((hash, Signature::decode(&mut reader)?)));
-            let (hash, signature) = kept.map_err(NodeError::stored("recent certificate"))?;
-            if hash != executed.header.hash() {
-                break;
-            }
             let header = executed.header.clone();
             certificates.push(Certificate { header, signature });
         }
         Ok(certificates)
+    }
+
+    fn kept_seal(&self, height: Height) -> Result<Option<Seal>, NodeError> {
+        let value = self.tables.get(RECENT, &height.0.to_be_bytes())?;
+        let seal = value.map(|value| Seal::from_bytes(&[&height.to_bytes()[..], &value].concat()));
+        seal.transpose()
+            .map_err(NodeError::stored("recent certificate"))
     }
 }

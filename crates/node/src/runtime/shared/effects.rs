@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, sync_channel};
 
 use quorate_types::{Commit, FinalityShare, Round};
-use quorate_validator::{Effect, Input, Record};
+use quorate_validator::{Effect, Input, Record, Seal};
 
 use super::{JournalItem, Shared};
 use crate::journey::{self, Step};
@@ -84,6 +84,14 @@ impl Shared {
                     });
                 }
                 Effect::Certified(certificate) => {
+                    if self.may_be_lost() {
+                        // Nothing waits for it: it is durable with the next own block or vote.
+                        let record = Record::Certified(Seal::from(&*certificate));
+                        let (then, room) = (Vec::new(), self.journal_room.take(0));
+                        let _ = self
+                            .journal
+                            .send(JournalItem::Record { record, then, room });
+                    }
                     self.execute(ExecutionItem::Certified(certificate))
                 }
                 Effect::Reclaim {

@@ -13,7 +13,7 @@ use quorate_sync::Term;
 use quorate_types::{Genesis, Header, Height, IdentityKey, Round, Timestamp, ValidatorIndex};
 use quorate_validator::{Effect, Input, KeyError, Logged, Resume, Validator};
 
-use super::super::archive::{Archive, ArchiveBatch, put_certificate};
+use super::super::archive::{Archive, ArchiveBatch, Seals, put_certificate};
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
 use super::super::{recovery, waiting};
@@ -84,6 +84,7 @@ pub(crate) fn reach(
             .filter(|head| *head == term.certificate.header),
         end: term.is_refounded().then(|| term.committee.start().height),
         void: Vec::new(),
+        seals: Seals::default(),
     };
     let mut failed = None;
     wal.replay(restored.replay_from, |record| {
@@ -105,7 +106,7 @@ pub(crate) fn reach(
             certified: certified.hash(),
         });
     }
-    for certificate in replay.archive.kept_certificates()? {
+    for certificate in replay.archive.kept_certificates(&replay.seals)? {
         replay.archive.certify(&certificate);
     }
     let mut written = last_batch(&replay.archive, term)?;
@@ -129,6 +130,7 @@ struct Replay {
     end: Option<Height>,
     /// Own transactions that were ordered after it.
     void: Vec<Bytes>,
+    seals: Seals,
 }
 
 impl Replay {
@@ -137,6 +139,7 @@ impl Replay {
         if logged.round().is_some_and(|round| round < self.gc_round) {
             return Ok(());
         }
+        self.seals.note(&logged);
         let record = logged.into_record(|block| self.verifier.recovered(block))?;
         let mut effects = Vec::new();
         self.validator.recover(Timestamp(0), record, &mut effects);

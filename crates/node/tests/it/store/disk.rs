@@ -16,7 +16,7 @@ use tonic::Code;
 
 use super::committee::{Committee, SIZE, Seat, stop_all, until, until_settled};
 
-const SEGMENT: &str = "0000000000000000.wal";
+pub(super) const SEGMENT: &str = "0000000000000000.wal";
 /// More bytes of blocks than a validator lets wait for its log.
 const QUEUED_BYTES: u64 = 70 << 20;
 const CLIENTS: u8 = 24;

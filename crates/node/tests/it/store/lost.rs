@@ -10,18 +10,20 @@ use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_node::database::{self, Directory};
 use quorate_node::{Node, NodeError, StartOptions};
-use quorate_store::disk::MemoryDisk;
+use quorate_store::disk::{MemoryDisk, OsDisk};
+use quorate_store::wal::{Wal, WalOptions};
 use quorate_sync::Term;
 use quorate_types::{
     Certificate, Decode, Encode, Epoch, EpochOrigin, EpochProof, EpochRecord, EpochRecordHash,
-    Execution, Genesis, Hash32, Header, Member, Network, NetworkShard, NextCommittee, RulesNumber,
-    ShardId, ShardKey, Signature, TermStart,
+    Execution, Genesis, Hash32, Header, Height, Member, Network, NetworkShard, NextCommittee,
+    RulesNumber, ShardId, ShardKey, Signature, TermStart,
 };
-use quorate_validator::CHECKPOINT_HEIGHTS;
+use quorate_validator::{CHECKPOINT_HEIGHTS, Logged};
 use tempfile::TempDir;
 
 use super::beacon::{Beacon, Word};
 use super::committee::{Committee, PATIENCE, Seat, copy_directory, stop_all, until, until_settled};
+use super::disk::SEGMENT;
 use super::past::Past;
 use super::terms::ended;
 
@@ -245,8 +247,8 @@ impl Loss {
         seats
     }
 
-    /// The first committee hands over to the same members, and all stop. Those in `behind` get the tables back that they had before: as if
-    /// they had executed the last commit, and never seen its certificate. Gives that commit's height.
+    /// The first committee hands over to the same members, and all stop. Those in `behind` get the tables back that they had before, and
+    /// a log that ends before the last certificate: as if they had executed that commit, and never seen it certified. Gives that commit's height.
     async fn turn(&self, behind: &[u16]) -> u64 {
         let genesis = &self.shard.genesis;
         let mut next = NextCommittee {
@@ -271,6 +273,7 @@ impl Loss {
             end.await.unwrap();
         }
         let term = std::fs::read(self.shard.data_dir(0).join("term")).unwrap();
+        let end = Term::from_bytes(&term).unwrap().committee.start().height;
         for index in behind {
             let (data, before) = (
                 self.shard.data_dir(*index),
@@ -278,9 +281,28 @@ impl Loss {
             );
             std::fs::copy(before.join("tables.redb"), data.join("tables.redb")).unwrap();
             std::fs::remove_file(data.join("term")).unwrap();
+            cut_before_certificate(&data.join("log"), end);
         }
-        Term::from_bytes(&term).unwrap().committee.start().height.0
+        end.0
     }
+}
+
+/// Of a log of one segment.
+fn cut_before_certificate(log: &Path, height: Height) {
+    let file = log.join(SEGMENT);
+    let bytes = std::fs::read(&file).unwrap();
+    let options = WalOptions::new(bytes[16..48].try_into().unwrap());
+    let mut at = None;
+    let wal = Wal::open(OsDisk::open(log).unwrap(), options, |record| {
+        let logged = Logged::decode(record.kind, record.payload.to_vec().into());
+        if matches!(logged, Ok(Logged::Certified(seal)) if seal.height == height) {
+            at.get_or_insert(record.position.offset);
+        }
+    });
+    drop(wal.unwrap());
+    // Who has heard of the term's end from the others has none.
+    let at = at.map_or(bytes.len(), |at| usize::try_from(at).unwrap());
+    std::fs::write(&file, &bytes[..at]).unwrap();
 }
 
 impl Word {
@@ -396,13 +418,15 @@ async fn who_is_left_has_its_certificates_after_it_was_killed() {
     let (log, tables) = (MemoryDisk::new(), MemoryDisk::new());
     let left = loss.shard.start_on_disks(0, log.clone(), tables.clone());
     let left = [left.await.unwrap()];
+    // However long ago the tables were written.
+    let tables = tables.copy();
     let others = vec![loss.shard.start(1).await, loss.shard.start(2).await];
     left[0].submit(loss.shard.transfer(0)).await.unwrap();
     until_settled(&left, 1).await;
     stop_all(others).await;
     let certified = left[0].certified().await;
 
-    // Copies of its disks are what a kill at that moment would leave.
+    // A copy of its log is what a kill at that moment would leave.
     until("a start has the certificates", || async {
         let place = loss.copy(&[0]);
         let config = loss.shard.lone_config(0, place.path().join("0"));
