@@ -62,6 +62,7 @@ fn of_order(code: RejectCode) -> String {
         RejectCode::OrderExpired => "the order has expired, or does within 5 s".into(),
         RejectCode::BudgetExceeded => "the account has no line of credit with this venue, has revoked it, or too little of it is left: \
                                        `quorate margin grant`".into(),
+        RejectCode::FeeCap => "the market's fee is above what the order allows".into(),
         code => code.to_string(),
     }
 }

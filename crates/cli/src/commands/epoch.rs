@@ -32,7 +32,7 @@ use tonic::Code;
 
 use self::next::Change;
 use self::seat::{Seat, names};
-use super::validator::phase_name;
+use super::validator::{is_overdue, phase_name};
 use crate::args::{EpochCommand, NextArgs, SeatArgs, TrustArgs, TurnArgs};
 
 pub(crate) async fn run(command: EpochCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
@@ -91,6 +91,8 @@ struct ShardsTurn {
     missing: Vec<u32>,
     /// Shards that others take nothing more of.
     stopped: Vec<u32>,
+    /// Whether the draw waits for more validators to be registered.
+    is_overdue: bool,
 }
 
 impl ShardsTurn {
@@ -110,11 +112,15 @@ impl ShardsTurn {
             phase: phase_name(told.phase()),
             missing: missing.map(|shard| shard.shard).collect(),
             stopped: stopped.map(|shard| shard.shard).collect(),
+            is_overdue: is_overdue(&told),
         }))
     }
 
     fn text(&self) -> String {
         let mut text = format!("{} for epoch {}", self.phase, self.epoch);
+        if self.is_overdue {
+            text.push_str(", overdue: too few validators are registered");
+        }
         let mut name = |what: &str, shards: &[u32]| {
             if !shards.is_empty() {
                 let shards: Vec<String> = shards.iter().map(u32::to_string).collect();

@@ -14,7 +14,7 @@ use quorate_console::register::{Changed, change, departure, registration};
 use quorate_crypto::pvss::EncryptionSecret;
 use quorate_files::keystore::{Keystore, Passphrase};
 use quorate_node::random;
-use quorate_rpc::beacon::v1::TurnPhase;
+use quorate_rpc::beacon::v1::{GetBeaconResponse, TurnPhase};
 use serde::Serialize;
 use stopped::StoppedShard;
 
@@ -102,10 +102,7 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
         let head = [
             ("network", listed.network.clone()),
             ("epoch", epoch),
-            (
-                "next one",
-                next_one(told.phase(), listed.due_height, listed.height),
-            ),
+            ("next one", next_one(told)),
             (
                 "verified",
                 "the epoch; the rest is this validator's word".to_owned(),
@@ -123,12 +120,20 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
     Ok(())
 }
 
+/// Whether a draw has not come at its height: the beacon then lacks validators to draw from.
+pub(crate) fn is_overdue(told: &GetBeaconResponse) -> bool {
+    let header = told.certificate.as_ref().and_then(|it| it.header.as_ref());
+    let has_passed = |due| header.is_some_and(|header| due <= header.height());
+    told.phase() == TurnPhase::Resting && told.due_height.is_some_and(has_passed)
+}
+
 /// Where the turn to the next epoch is, and until when.
-fn next_one(phase: TurnPhase, due: Option<u64>, height: u64) -> String {
-    let name = phase_name(phase);
-    match (phase, due) {
-        (TurnPhase::Resting, Some(due)) if due <= height => format!(
-            "{name}; the draw is overdue since height {due}, for too few validators are registered: `quorate validator join`"
+fn next_one(told: &GetBeaconResponse) -> String {
+    let name = phase_name(told.phase());
+    match (told.phase(), told.due_height) {
+        (_, Some(due)) if is_overdue(told) => format!(
+            "{name}; the draw is overdue since height {due}, and no lost shard is noticed, for too few validators are registered: \
+             `quorate validator join`"
         ),
         (TurnPhase::Resting, Some(due)) => format!("{name}; the draw is due at height {due}"),
         (TurnPhase::Drawn, Some(due)) => format!("{name}; it begins by height {due}"),
@@ -249,13 +254,32 @@ fn print(changed: &Changed, json: bool) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
+    use quorate_rpc::types::v1::{Certificate, Header};
+
     use super::*;
 
     #[test]
     fn a_draw_that_has_not_come_at_its_height_lacks_validators() {
-        let resting = |height| next_one(TurnPhase::Resting, Some(100), height);
-        assert_eq!(resting(99), "resting; the draw is due at height 100");
-        assert!(resting(100).contains("too few validators"));
-        assert_eq!(next_one(TurnPhase::Resting, None, 100), "resting");
+        let resting = |due_height, height| {
+            let header = Some(Header {
+                height: Some(height),
+                ..Header::default()
+            });
+            next_one(&GetBeaconResponse {
+                phase: TurnPhase::Resting.into(),
+                certificate: Some(Certificate {
+                    header,
+                    ..Certificate::default()
+                }),
+                due_height,
+                ..GetBeaconResponse::default()
+            })
+        };
+        assert_eq!(
+            resting(Some(100), 99),
+            "resting; the draw is due at height 100"
+        );
+        assert!(resting(Some(100), 100).contains("too few validators"));
+        assert_eq!(resting(None, 100), "resting");
     }
 }

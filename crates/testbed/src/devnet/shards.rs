@@ -134,7 +134,7 @@ fn instructions(network: &ShardedNetwork) -> String {
         .map(|network| shell::quoted(&network.directory));
     let folders: Vec<_> = folders.collect();
     format!(
-        "wrote {count} shards and a beacon:\n  {}\nStart each validator with `quorate run --config FOLDER/validator-N/validator.toml`, N \
+        "wrote {count} shards and a beacon:\n  {}\nStart each validator with `quorate run --stand-by --config FOLDER/validator-N/validator.toml`, N \
          from 0 to {}, in all these folders: they carry what the shards say to each other. The keys of the beacon's operators are in \
          beacon/operators, and beacon/passphrase opens them. Then\nquorate shard status {every}\nquorate audit {every}\n\
          quorate validator list {genesis} --endpoint {beacon}",

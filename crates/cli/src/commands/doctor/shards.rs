@@ -3,18 +3,22 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate_console::beacon::BeaconState;
 use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::output::grouped;
 use quorate_files::config::Config;
 use quorate_node::net::Authorities;
+use quorate_rpc::beacon::v1::GetBeaconResponse;
 use quorate_rpc::common::v1::ServiceInfo;
 use quorate_rpc::crossing::v1::Channel;
+use quorate_types::limits::SHARDS_MAX;
 use quorate_types::{ChainId, Network, ShardId};
 use tokio::time::timeout;
 
 use super::files::Known;
 use super::finding::{Finding, Verdict};
+use crate::commands::validator::is_overdue;
 
 /// How long one may take to answer.
 const ANSWER: Duration = Duration::from_secs(10);
@@ -51,7 +55,7 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
             visits.push((shard, endpoint, tokio::spawn(ask(endpoint.clone()))));
         }
     }
-    let mut witnesses = Vec::new();
+    let (mut witnesses, mut of_beacon) = (Vec::new(), None);
     for (shard, endpoint, asking) in visits {
         let answer = asking.await.expect("asking does not panic");
         let finding = match answer {
@@ -64,7 +68,16 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
                 Ok(stopped(own, endpoint, &answer.channels))
             });
         }
+        if finding.verdict == Verdict::Ok && shard == ShardId::BEACON {
+            of_beacon.get_or_insert(endpoint);
+        }
         found.push(finding);
+    }
+    if let Some(endpoint) = of_beacon {
+        found.extend(match beacon_says(endpoint, network).await {
+            Ok(state) => held_up(own, &state.told),
+            Err(failure) => vec![Finding::warn(name(ShardId::BEACON), failure.to_string())],
+        });
     }
     found.extend(by_any(join_all(witnesses).await));
     let is_named = |shard: &ShardId| config.shards.iter().any(|entry| entry.shard == shard.0);
@@ -132,6 +145,22 @@ fn stopped(own: ShardId, endpoint: &str, theirs: &[Channel]) -> Option<Finding> 
     Some(Finding::warn(name(own), says))
 }
 
+async fn beacon_says(endpoint: &str, network: &Network) -> Result<BeaconState, Failure> {
+    BeaconState::ask(&Client::connect(endpoint).await?, network).await
+}
+
+/// What holds the network up elsewhere, by the word of one validator of the beacon.
+fn held_up(own: ShardId, told: &GetBeaconResponse) -> Vec<Finding> {
+    let stopped = told.shards.iter().take(SHARDS_MAX as usize);
+    let stopped = stopped.filter(|it| it.stopped.is_some() && it.shard != own.0);
+    let says =
+        "the beacon has stopped it, and payments from and to it wait: see `quorate validator list`";
+    let stopped = stopped.map(|it| Finding::warn(name(ShardId(it.shard)), says));
+    let says = "its draw is overdue, for too few validators are registered: no committee changes";
+    let overdue = is_overdue(told).then(|| Finding::warn(name(ShardId::BEACON), says));
+    stopped.chain(overdue).collect()
+}
+
 /// That this shard is stopped, if anybody says so: others may be behind. Or that nobody has answered.
 fn by_any(answers: Vec<Result<Option<Finding>, Failure>>) -> Option<Finding> {
     if answers.iter().any(Result::is_ok) {
@@ -145,9 +174,25 @@ fn by_any(answers: Vec<Result<Option<Finding>, Failure>>) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
+    use quorate_rpc::beacon::v1::BeaconShard;
     use quorate_types::{Epoch, NetworkShard, ThresholdKey};
 
     use super::*;
+
+    #[test]
+    fn another_shard_that_is_stopped_is_named() {
+        let shards = [(1, true), (2, true), (3, false)].map(|(shard, is_stopped)| BeaconShard {
+            shard,
+            stopped: is_stopped.then(Default::default),
+            ..BeaconShard::default()
+        });
+        let told = GetBeaconResponse {
+            shards: shards.into(),
+            ..GetBeaconResponse::default()
+        };
+        let found = held_up(ShardId(1), &told);
+        assert!(found.iter().map(|it| &it.about).eq(["shard 2"]));
+    }
 
     #[test]
     fn one_answer_is_enough_to_know_of_a_stop() {

@@ -13,6 +13,8 @@ pub(super) struct StoppedShard {
     is_back: bool,
     /// Whether it has certified two things that exclude each other.
     is_forked: bool,
+    /// No committee goes on below this height.
+    anchored_height: Option<u64>,
     /// The height that another committee would go on from, once somebody has shown its certificate.
     shown_height: Option<u64>,
     /// The highest height that another shard has used.
@@ -31,6 +33,7 @@ impl StoppedShard {
             since_epoch: stopped.since_epoch,
             is_back: stopped.is_back,
             is_forked: shard.forked,
+            anchored_height: shard.anchored_height,
             shown_height: stopped.shown_height,
             used_height: stopped.used_height,
             unanswered: stopped.unanswered.clone(),
@@ -57,9 +60,11 @@ impl StoppedShard {
         }
         let (shown, used) = (self.shown_height, self.used_height);
         let Some(shown) = shown else {
-            return "start a validator that still has its state; nobody has shown where it goes on. If one says that it has the state and \
-                    no seat, list it under `peers` of one new member"
-                .into();
+            let least = self.anchored_height.max(used).unwrap_or(0);
+            return format!(
+                "start a validator that still has its state, certified up to height {least} at least (`quorate status`); nobody has \
+                 shown where it goes on. If one says that it has the state and no seat, list it under `peers` of one new member"
+            );
         };
         if let Some(used) = used.filter(|used| *used > shown) {
             return format!(
@@ -95,6 +100,7 @@ mod tests {
             since_epoch: 5,
             is_back: false,
             is_forked: false,
+            anchored_height: Some(6),
             shown_height: None,
             used_height: None,
             unanswered: vec![1, 3],
@@ -106,7 +112,7 @@ mod tests {
             assert!(text.starts_with("shard 2 has stopped, since epoch 5: "));
             assert!(text.contains(says), "{text}");
         };
-        next(|_| {}, "start a validator");
+        next(|_| {}, "certified up to height 6");
         next(|it| it.shown_height = Some(7), "used it: 1 3");
         next(|it| it.used_height = Some(9), "more than 7");
         next(
