@@ -85,14 +85,14 @@ class Maker:
 
     def missed(self, venue: Venue) -> list[dict]:
         """What was reported while nobody listened, as far as the venue remembers."""
-        try:
-            return venue.call("fills", account=venue.signer.account, after=self.report)
-        except Refused as refused:
-            if refused.after is None:
-                raise
-            print(refused, flush=True)
-            self.report = refused.after
-            return self.missed(venue)
+        while True:
+            try:
+                return venue.call("fills", account=venue.signer.account, after=self.report)
+            except Refused as refused:
+                if refused.after is None:
+                    raise
+                print(refused, flush=True)
+                self.report = refused.after
 
     def quote(self, venue: Venue, mark: Decimal, tick: Decimal) -> None:
         """Takes the old quotes away and puts one on each side of the mark."""

@@ -151,16 +151,19 @@ pub(crate) fn old_share(args: &EraseOldArgs, json: bool) -> Result<(), Failure> 
 
 /// A share is not gone while the key is there that it was encrypted to.
 fn warn_of_encryption_key(share: &Path, transcript: &Path) {
-    let Some(directory) = Directory::around(share).map(Directory::with_key_at_hand) else {
+    let Some(directory) = Directory::around(share) else {
         return;
     };
-    let key = &directory.member.encryption_keystore;
-    if !key.exists() {
+    let named = &directory.member.encryption_keystore;
+    if !named.exists() {
         tell!(
             "warning: there is no {}. If it has moved and is not erased, it still gives this share back",
-            key.display()
+            named.display()
         );
-    } else if directory.enrolment().is_ok() && !is_erased(key) {
+    }
+    let directory = directory.with_key_at_hand();
+    let key = &directory.member.encryption_keystore;
+    if directory.enrolment().is_ok() && !is_erased(key) {
         let words = ["ceremony", "erase", "--dir"].map(OsStr::new);
         let files = [
             directory.path.as_os_str(),

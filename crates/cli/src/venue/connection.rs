@@ -281,7 +281,8 @@ impl Connection {
             .desk
             .send(Input::CatchUp(channels, reply))
             .await?;
-        Ok(answer.await?)
+        // There is none if some of it is forgotten.
+        answer.await.map_err(|_| End::Slow)
     }
 
     async fn tell(&mut self, told: Vec<Told>) -> Result<(), End> {

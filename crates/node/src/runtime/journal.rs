@@ -47,7 +47,11 @@ fn turn(
     let mut next = match items.recv_timeout(group.patience()) {
         Ok(item) => Some(item),
         Err(RecvTimeoutError::Timeout) if !group.is_empty() || !shared.stopping() => None,
-        Err(_) => return group.sync(wal, shared).map(|_| false),
+        // Something may have come between the timeout and the stop.
+        Err(_) => match items.try_recv() {
+            Ok(item) => Some(item),
+            Err(_) => return group.sync(wal, shared).map(|_| false),
+        },
     };
     while let Some(item) = next {
         group.append(item, wal, shared)?;

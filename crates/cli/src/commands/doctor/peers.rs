@@ -195,8 +195,8 @@ impl Visitor {
         // Blocks of a validator that catches up are old, and they come.
         let is_deaf = lacks && self.process == Process::Runs && {
             tokio::time::sleep(NEXT_BLOCK).await;
-            let later = client.hello(self.hello.clone()).await?.into_inner();
-            later.caller_highest_round() == held
+            let later = client.hello(self.hello.clone()).await;
+            later.is_ok_and(|later| later.get_ref().caller_highest_round() == held)
         };
         Ok(Greeting {
             hello,

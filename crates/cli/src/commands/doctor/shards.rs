@@ -73,13 +73,15 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         }
         found.push(finding);
     }
+    let witnessed = by_any(join_all(witnesses).await);
+    let is_told = witnessed.as_ref().is_some_and(|it| it.about == name(own));
+    found.extend(witnessed);
     if let Some(endpoint) = of_beacon {
         found.extend(match beacon_says(endpoint, network).await {
-            Ok(state) => held_up(own, &state.told),
+            Ok(state) => held_up(is_told.then_some(own), &state.told),
             Err(failure) => vec![Finding::warn(name(ShardId::BEACON), failure.to_string())],
         });
     }
-    found.extend(by_any(join_all(witnesses).await));
     let is_named = |shard: &ShardId| config.shards.iter().any(|entry| entry.shard == shard.0);
     for shard in all.into_iter().filter(|it| *it != own && !is_named(it)) {
         let says = match shard {
@@ -149,10 +151,10 @@ async fn beacon_says(endpoint: &str, network: &Network) -> Result<BeaconState, F
     BeaconState::ask(&Client::connect(endpoint).await?, network).await
 }
 
-/// What holds the network up elsewhere, by the word of one validator of the beacon.
-fn held_up(own: ShardId, told: &GetBeaconResponse) -> Vec<Finding> {
+/// What holds the network up, by the word of one validator of the beacon; but for a shard whose stop is `known`.
+fn held_up(known: Option<ShardId>, told: &GetBeaconResponse) -> Vec<Finding> {
     let stopped = told.shards.iter().take(SHARDS_MAX as usize);
-    let stopped = stopped.filter(|it| it.stopped.is_some() && it.shard != own.0);
+    let stopped = stopped.filter(|it| it.stopped.is_some() && Some(ShardId(it.shard)) != known);
     let says =
         "the beacon has stopped it, and payments from and to it wait: see `quorate validator list`";
     let stopped = stopped.map(|it| Finding::warn(name(ShardId(it.shard)), says));
@@ -190,7 +192,7 @@ mod tests {
             shards: shards.into(),
             ..GetBeaconResponse::default()
         };
-        let found = held_up(ShardId(1), &told);
+        let found = held_up(Some(ShardId(1)), &told);
         assert!(found.iter().map(|it| &it.about).eq(["shard 2"]));
     }
 

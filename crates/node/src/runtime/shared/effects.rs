@@ -85,7 +85,7 @@ impl Shared {
                 }
                 Effect::Certified(certificate) => {
                     if self.may_be_lost() {
-                        // Nothing waits for it: it is durable with the next own block or vote.
+                        // Nothing waits for it: like a block of another member, it is synced within moments.
                         let record = Record::Certified(Seal::from(&*certificate));
                         let (then, room) = (Vec::new(), self.journal_room.take(0));
                         let _ = self

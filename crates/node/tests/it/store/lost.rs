@@ -4,14 +4,13 @@ mod afterwards;
 mod survivor;
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_node::database::{self, Directory};
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_store::disk::{MemoryDisk, OsDisk};
-use quorate_store::wal::{Wal, WalOptions};
+use quorate_store::wal::{RecordRef, Wal, WalOptions};
 use quorate_sync::Term;
 use quorate_types::{
     Certificate, Decode, Encode, Epoch, EpochOrigin, EpochProof, EpochRecord, EpochRecordHash,
@@ -248,7 +247,7 @@ impl Loss {
     }
 
     /// The first committee hands over to the same members, and all stop. Those in `behind` get the tables back that they had before, and
-    /// a log that ends before the last certificate: as if they had executed that commit, and never seen it certified. Gives that commit's height.
+    /// a log without the last certificate: as if they had executed that commit, and never seen it certified. Gives that commit's height.
     async fn turn(&self, behind: &[u16]) -> u64 {
         let genesis = &self.shard.genesis;
         let mut next = NextCommittee {
@@ -281,28 +280,43 @@ impl Loss {
             );
             std::fs::copy(before.join("tables.redb"), data.join("tables.redb")).unwrap();
             std::fs::remove_file(data.join("term")).unwrap();
-            cut_before_certificate(&data.join("log"), end);
+            forget_certificate(&data.join("log"), end);
         }
         end.0
     }
 }
 
-/// Of a log of one segment.
-fn cut_before_certificate(log: &Path, height: Height) {
+/// Whether a record of the log is the certificate of a height.
+fn certifies(record: &RecordRef<'_>, height: Height) -> bool {
+    let logged = Logged::decode(record.kind, record.payload.to_vec().into());
+    matches!(logged, Ok(Logged::Certified(seal)) if seal.height == height)
+}
+
+/// Those of the log that begins with this segment.
+fn options_of(segment: &[u8]) -> WalOptions {
+    WalOptions::new(segment[16..48].try_into().unwrap())
+}
+
+/// Takes a certificate out of a log of one segment. Who has heard of a term's end from the others has none.
+fn forget_certificate(log: &Path, height: Height) {
     let file = log.join(SEGMENT);
     let bytes = std::fs::read(&file).unwrap();
-    let options = WalOptions::new(bytes[16..48].try_into().unwrap());
-    let mut at = None;
-    let wal = Wal::open(OsDisk::open(log).unwrap(), options, |record| {
-        let logged = Logged::decode(record.kind, record.payload.to_vec().into());
-        if matches!(logged, Ok(Logged::Certified(seal)) if seal.height == height) {
-            at.get_or_insert(record.position.offset);
+    let (mut at, mut after) = (None, Vec::new());
+    let disk = || OsDisk::open(log).unwrap();
+    let read = Wal::open(disk(), options_of(&bytes), |record| {
+        if certifies(&record, height) {
+            at.get_or_insert(usize::try_from(record.position.offset).unwrap());
+        } else if at.is_some() {
+            after.push((record.kind, record.payload.to_vec()));
         }
     });
-    drop(wal.unwrap());
-    // Who has heard of the term's end from the others has none.
-    let at = at.map_or(bytes.len(), |at| usize::try_from(at).unwrap());
-    std::fs::write(&file, &bytes[..at]).unwrap();
+    drop(read.unwrap());
+    std::fs::write(&file, &bytes[..at.unwrap_or(bytes.len())]).unwrap();
+    let (mut wal, _) = Wal::open(disk(), options_of(&bytes), |_| ()).unwrap();
+    for (kind, payload) in after {
+        wal.append(kind, &payload).unwrap();
+    }
+    wal.flush().unwrap();
 }
 
 impl Word {
@@ -426,20 +440,24 @@ async fn who_is_left_has_its_certificates_after_it_was_killed() {
     stop_all(others).await;
     let certified = left[0].certified().await;
 
-    // A copy of its log is what a kill at that moment would leave.
-    until("a start has the certificates", || async {
-        let place = loss.copy(&[0]);
-        let config = loss.shard.lone_config(0, place.path().join("0"));
-        let (secrets, how) = (loss.shard.secrets(0), StartOptions::default());
-        let tables = tables.copy();
-        let node = Node::start_on(config, secrets, log.copy(), Some(tables), how);
-        let again = Seat::new(node.await.unwrap());
-        tokio::time::sleep(Duration::from_millis(300)).await;
-        let has_them = again.certified().await >= certified;
-        stop_all(vec![again]).await;
-        has_them
+    until("the log has the certificate", || async {
+        let (options, mut has_it) = (options_of(&log.content(SEGMENT).unwrap()), false);
+        let find = |record: RecordRef<'_>| has_it |= certifies(&record, Height(certified));
+        drop(Wal::open(log.copy(), options, find).unwrap());
+        has_it
     })
     .await;
+    // A copy of its log is what a kill at that moment would leave.
+    let place = loss.copy(&[0]);
+    let config = loss.shard.lone_config(0, place.path().join("0"));
+    let (secrets, how) = (loss.shard.secrets(0), StartOptions::default());
+    let node = Node::start_on(config, secrets, log.copy(), Some(tables), how);
+    let again = Seat::new(node.await.unwrap());
+    until("a start has the certificates", || async {
+        again.certified().await >= certified
+    })
+    .await;
+    stop_all(vec![again]).await;
     stop_all(left.into()).await;
 }
 

@@ -88,6 +88,9 @@ impl Trader {
         loop {
             // Whatever breaks, the chain and the venue's journal have it: a trader connects again and asks.
             let traded = self.trade(&stop, &mut end, most).await;
+            if *stop.borrow() {
+                end.get_or_insert(Instant::now() + most);
+            }
             if traded.is_ok() || end.is_some_and(|end| Instant::now() > end) {
                 return self;
             }
