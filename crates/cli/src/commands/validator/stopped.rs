@@ -37,7 +37,8 @@ impl StoppedShard {
             shown_height: stopped.shown_height,
             used_height: stopped.used_height,
             unanswered: stopped.unanswered.clone(),
-            has_next_key: shard.has_next_key,
+            // The other flag is for a committee that sits, and is never set while it is lost.
+            has_next_key: shard.has_next_key || (shard.ready && !stopped.is_back),
         })
     }
 
@@ -92,6 +93,20 @@ impl StoppedShard {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn heirs_that_have_their_key_are_not_told_to_make_one() {
+        let shard = BeaconShard {
+            ready: true,
+            stopped: Some(quorate_rpc::beacon::v1::StoppedShard {
+                shown_height: Some(7),
+                ..Default::default()
+            }),
+            ..BeaconShard::default()
+        };
+        let text = StoppedShard::of(&shard).unwrap().text();
+        assert!(text.contains("goes on above height 7"), "{text}");
+    }
 
     #[test]
     fn it_says_what_a_stopped_shard_waits_for() {
