@@ -19,6 +19,10 @@
 //! n + f. So one honest other that was at r - 1 or above is heard, after the loss, and counts: the bound is r at least.
 //! Nothing that liars hide matters.
 //!
+//! **A bound that is lifted.** If more members are lost than the quorum can miss, each waits for a round that the rest cannot reach. No rule
+//! is safe then: the last block of each may be with a liar alone. Their operators can take that risk. Such a validator is lost again,
+//! hears *all* others, and proposes above the rounds that they hold from it.
+//!
 //! A vote needs no such care: the share over a height's header is the only one that execution can lead to, whatever was
 //! forgotten. Being lost, and the bound once it is known, are records of the log: a crash in between changes nothing.
 
@@ -42,6 +46,8 @@ pub(crate) struct Guard {
     own: Round,
     lost: bool,
     open: bool,
+    /// While a bound is lifted: how many others there are.
+    believes: Option<usize>,
     /// The latest of every peer since the start.
     greetings: SortedMap<ValidatorIndex, Greeting>,
 }
@@ -54,6 +60,7 @@ impl Guard {
             own: Round(0),
             lost,
             open: false,
+            believes: None,
             greetings: SortedMap::new(),
         }
     }
@@ -68,10 +75,10 @@ impl Guard {
 
     /// How many greetings it takes to open. Once it is open, as many others make a quorum with this validator.
     pub(crate) const fn others_needed(&self) -> usize {
-        if self.lost && !self.open {
-            self.quorum
-        } else {
-            self.quorum - 1
+        match self.believes {
+            Some(others) => others,
+            None if self.lost && !self.open => self.quorum,
+            None => self.quorum - 1,
         }
     }
 
@@ -82,7 +89,12 @@ impl Guard {
 
     /// The log says that the bound was found before.
     pub(crate) const fn recover_bound(&mut self) {
-        self.lost = false;
+        (self.lost, self.believes) = (false, None);
+    }
+
+    /// The same of a bound that does not count: the next one is what so many others hold.
+    pub(crate) const fn lift_bound(&mut self, others: usize) {
+        (self.lost, self.believes) = (true, Some(others));
     }
 
     /// An own block is known here, made or read back.
@@ -119,7 +131,7 @@ impl Guard {
             let heard = honest.filter(|greeting| greeting.held <= self.own).count();
             (heard + 1 >= self.quorum).then_some(self.own)?
         };
-        self.open = true;
+        (self.open, self.believes) = (true, None);
         Some(bound)
     }
 
@@ -127,9 +139,12 @@ impl Guard {
         // A peer at round R has a quorum at R - 1, and so has this validator once it has come up.
         let reached = quorum_round.forward(2);
         let claims = self.greetings.values();
-        let claims = claims.map(|greeting| greeting.held.max(greeting.round.forward(1)));
+        let claims = claims.map(|greeting| match self.believes {
+            Some(_) => greeting.held,
+            None => greeting.held.max(greeting.round.forward(1)),
+        });
         let counted: Vec<Round> = claims.filter(|claim| *claim <= reached).collect();
-        if counted.len() < self.quorum {
+        if counted.len() < self.others_needed() {
             return None;
         }
         counted.into_iter().chain([self.own]).max()
@@ -157,6 +172,17 @@ mod tests {
             guard.greet(ValidatorIndex(peer), greeting(*held, *round));
         }
         guard
+    }
+
+    #[test]
+    fn a_lifted_bound_rests_on_all_others_and_once() {
+        let mut guard = guard(5, false, &[(7, 9), (8, 9), (8, 8)]);
+        guard.lift_bound(4);
+        assert_eq!(guard.open(Round(8)), None, "a quorum is not enough");
+        guard.greet(ValidatorIndex(4), greeting(6, 9));
+        assert_eq!(guard.open(Round(8)), Some(Round(8)));
+        assert!(guard.shown_own(Round(9)));
+        assert_eq!(guard.open(Round(8)), Some(Round(10)));
     }
 
     #[test]

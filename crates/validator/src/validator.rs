@@ -40,6 +40,9 @@ pub struct Resume {
     pub uncertified: Vec<Header>,
     /// The operator says that the store is not the newest this validator had: its disk was lost, or a backup was restored.
     pub lost: bool,
+    /// The operator says that the chain stands, since too many members wait for it to pass their bounds. One up to this round is found
+    /// anew, by the blocks that all other members show.
+    pub lift_bound: Option<Round>,
 }
 
 /// One validator.
@@ -53,6 +56,7 @@ pub struct Validator {
     guard: Guard,
     /// The operator's word; the log may tell of an earlier loss that is mended.
     told_lost: bool,
+    lift_bound: Option<Round>,
     /// Headers signed before a restart, for heights not executed again yet.
     votes: PagedMap<Height, HeaderHash>,
     own_blocks: OwnBlocks,
@@ -112,6 +116,7 @@ impl Validator {
             randomness: None,
             guard,
             told_lost: resume.lost,
+            lift_bound: resume.lift_bound,
             votes: PagedMap::new(),
             own_blocks: OwnBlocks::default(),
             post: Post::default(),
@@ -177,6 +182,10 @@ impl Validator {
             Record::Certified(_) => {}
             Record::Lost => self.guard.recover_lost(),
             Record::Doubtful { round } => self.own_blocks.doubt(round),
+            Record::ProposedPast { round } if Some(round) <= self.lift_bound => {
+                self.own_blocks.doubt(round);
+                self.guard.lift_bound(self.members - 1);
+            }
             Record::ProposedPast { round } => {
                 if self.guard.is_lost() {
                     self.own_blocks.doubt(round);

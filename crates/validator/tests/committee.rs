@@ -350,6 +350,17 @@ impl Net<'_> {
         }
     }
 
+    /// Everybody else sends a member its blocks again.
+    fn stream_blocks_again(&mut self, at: usize) {
+        for peer in (0..self.members.len()).filter(|peer| *peer != at) {
+            let from = ValidatorIndex(u16::try_from(peer).unwrap());
+            let sent = self.members[peer].sent_blocks.values();
+            let blocks: Vec<_> = sent.filter_map(|it| self.held(from, it)).collect();
+            let inputs = blocks.into_iter().map(|block| Input::Block { from, block });
+            self.queue.extend(inputs.map(|input| (at, input)));
+        }
+    }
+
     /// Member 0 sends all its certificates again, and everybody else all shares: what a node that reconnects gets.
     fn stream_finality_again(&mut self, at: usize) {
         for certificate in self.members[0].certificates.values().cloned() {
@@ -398,7 +409,7 @@ impl Net<'_> {
             certified,
             uncertified: uncertified.map(|(_, header)| header.clone()).collect(),
             checkpoint: Some(checkpoint),
-            lost: false,
+            ..Resume::default()
         };
         self.resume(at, committee, resume);
     }

@@ -52,6 +52,7 @@ impl Market {
         let sequence = match signing.sequence {
             Some(sequence) => sequence,
             None => {
+                transaction::caught_up(&self.client).await?;
                 let held: Option<Account> = self.entry(&EntryKey::Account(account)).await?;
                 held.map_or(0, |held| held.next_sequence(signing.lane))
             }

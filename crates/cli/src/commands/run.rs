@@ -46,6 +46,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     };
     let mut how = StartOptions {
         lost_disk: args.lost_disk,
+        lift_bound: args.lift_bound.map(Round),
         ..usual
     };
     let mut ports = Ports::default();

@@ -1,5 +1,6 @@
 //! `quorate tx`.
 
+mod caught_up;
 mod effects;
 mod handed;
 mod rejection;
@@ -31,6 +32,7 @@ use super::follow::{self, Destination};
 use super::run::Stop;
 use crate::args::{SigningArgs, TransactionCommand, TrustArgs, Wait};
 use crate::owner::NOBODYS;
+pub(crate) use caught_up::caught_up;
 use effects::ShownFee;
 pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 use handed::rejected;
@@ -272,6 +274,9 @@ pub(crate) async fn carry_out(
         // What is not certified may not have left yet, and would be taken for arrived.
         let error = anyhow!("--follow needs --wait certified");
         return Err(Failure::new(Kind::Usage, error));
+    }
+    if signing.sequence.is_none() {
+        caught_up(&client).await?;
     }
     if let Order::PayNew { owner, .. } = order {
         require_no_account(&client, &trust, owner).await?;

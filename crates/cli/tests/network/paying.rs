@@ -240,3 +240,31 @@ async fn a_payment_happens_once_though_its_validator_starts_again() {
         assert_eq!(balance(), had + 7, "{signal}");
     }
 }
+
+/// A start goes back to the last checkpoint, where the payer's next number is one that it has used.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_equal_payment_at_a_validator_that_has_just_started_is_another_one() {
+    let mut committee = Committee::lay_out();
+    let files = ["accounts/0.json", "accounts/1.json", "passphrase"];
+    let [payer, payee, passphrase] = files.map(|name| committee.path(name).display().to_string());
+    let json = |output: &[u8]| serde_json::from_slice::<Value>(output).unwrap();
+    let shown = json(&finished(&["--json", "keys", "show", &payee]).stdout);
+    let (to, endpoint) = (shown["account"].as_str().unwrap(), committee.public(0));
+    let what = ["--json", "tx", "transfer", "--to", to, "--amount", "7"];
+    let keys = ["--from-key", &payer, "--passphrase-file", &passphrase];
+    let pay = [&what[..], &keys, &["--endpoint", &endpoint]].concat();
+    (0..3).for_each(|index| committee.run(index));
+    committee.reach(&[0], 1).await;
+    assert_eq!(json(&finished(&pay).stdout)["sequence"], 0);
+
+    (0..3).for_each(|index| committee.kill(index));
+    committee.run(0);
+    committee.reach(&[0], 0).await;
+    let paying = telling(&pay, "has caught up");
+    (1..3).for_each(|index| committee.run(index));
+    let paid = json(&paying.wait_with_output().unwrap().stdout);
+    assert_eq!(
+        (&paid["sequence"], &paid["status"]),
+        (&1.into(), &"certified".into())
+    );
+}

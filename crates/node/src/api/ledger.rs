@@ -363,6 +363,7 @@ pub(super) fn service_info(view: &impl LedgerView) -> ServiceInfo {
         chain_name: facts.chain_name.clone(),
         lowest_receipts_height: Some(head.lowest_receipts.0),
         ready: view.ready(),
+        catching_up: view.is_catching_up(),
         execution: execution.into(),
     }
 }

@@ -225,6 +225,11 @@ pub trait LedgerView: Send + Sync + 'static {
         None
     }
 
+    /// Whether it has started, and may have shown newer heights before than it has now.
+    fn is_catching_up(&self) -> bool {
+        false
+    }
+
     /// Which committee sits, unless it is the first.
     fn term(&self) -> Option<Term> {
         None

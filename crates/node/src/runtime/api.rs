@@ -175,6 +175,10 @@ impl LedgerView for Service {
         Some(self.shared.waits().is_none())
     }
 
+    fn is_catching_up(&self) -> bool {
+        self.shared.lacks_since_start() != Some(0)
+    }
+
     fn head(&self) -> watch::Receiver<Head> {
         self.shared.head.subscribe()
     }

@@ -5,10 +5,14 @@ use quorate_types::{Commit, ValidatorIndex};
 /// How far apart clocks must be to be mentioned, in milliseconds. Blocks of one round are made within seconds.
 const APART_MS: u64 = 60_000;
 
-/// What was told of the clock.
+/// In how many rounds in a row. One of them may span a time in which the chain stood still.
+const ROUNDS: u8 = 4;
+
+/// What was seen of the clock.
 #[derive(Debug, Default)]
 pub(super) struct Clock {
-    told: bool,
+    /// In how many of the last rounds it was apart, as far as that counts.
+    apart: u8,
 }
 
 impl Clock {
@@ -23,15 +27,21 @@ impl Clock {
         let Some(difference) = difference(own.timestamp_ms(), others) else {
             return;
         };
-        let apart = difference.unsigned_abs() >= APART_MS;
-        if apart && !self.told {
+        if self.is_news(difference) {
             let minutes = difference.unsigned_abs() / 60_000;
             let side = if difference < 0 { "behind" } else { "ahead of" };
             tracing::warn!(
                 "this machine's clock is {minutes} min {side} the other validators': set it, for example with chrony"
             );
         }
-        self.told = apart;
+    }
+
+    fn is_news(&mut self, difference: i64) -> bool {
+        self.apart = match difference.unsigned_abs() >= APART_MS {
+            true => self.apart.saturating_add(1),
+            false => 0,
+        };
+        self.apart == ROUNDS
     }
 }
 
@@ -44,7 +54,15 @@ fn difference(own: u64, mut others: Vec<u64>) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
-    use super::difference;
+    use super::{Clock, difference};
+
+    #[test]
+    fn a_round_that_took_long_is_no_wrong_clock() {
+        let mut clock = Clock::default();
+        let rounds = [90_000, 0, 90_000, 90_000, 90_000, 90_000, 90_000];
+        let told = rounds.map(|difference| clock.is_news(difference));
+        assert_eq!(told, [false, false, false, false, false, true, false]);
+    }
 
     #[test]
     fn one_odd_clock_among_the_others_does_not_count() {

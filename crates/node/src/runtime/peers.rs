@@ -179,7 +179,11 @@ impl Peer {
             .peer_connected
             .get_or_create(&label)
             .set(i64::from(up));
-        self.shared.connected[self.index.position()].swap(up, Ordering::Relaxed)
+        let was_up = self.shared.connected[self.index.position()].swap(up, Ordering::SeqCst);
+        if up {
+            self.shared.note_peer();
+        }
+        was_up
     }
 
     /// One connection: greeting, subscription, reading.

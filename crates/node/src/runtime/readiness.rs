@@ -2,6 +2,7 @@
 //! knows nothing of it, so that no rule rests on a clock.
 
 use std::fmt;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use quorate_types::{Committee, Height, Timestamp, ValidatorIndex};
@@ -31,8 +32,8 @@ pub(crate) enum Wait {
     Heights(u64),
     /// Peers have not said yet which of its blocks they have.
     Word,
-    /// It had forgotten something, and has made no block since: the committee still does without it.
-    OwnBlock,
+    /// It had forgotten something, and makes no block up to this round: the committee still does without it.
+    OwnBlock(u64),
     /// No height was certified since the start.
     FirstHeight,
     /// None was for so many seconds.
@@ -47,7 +48,10 @@ impl fmt::Display for Wait {
             Self::Peers { missing, absent } => write!(f, "{missing} of {absent} peers"),
             Self::Heights(behind) => write!(f, "{behind} heights that others have certified"),
             Self::Word => f.write_str("peers to say which of its blocks they have"),
-            Self::OwnBlock => f.write_str("the others to pass the rounds that it may have signed"),
+            Self::OwnBlock(round) => write!(
+                f,
+                "the others to pass the rounds that it may have signed, up to {round}"
+            ),
             Self::FirstHeight => f.write_str("the first height to be certified since its start"),
             Self::NextHeight(seconds) => write!(
                 f,
@@ -61,6 +65,12 @@ impl fmt::Display for Wait {
 pub(crate) struct Vitals {
     may_propose: AtomicBool,
     has_rejoined: AtomicBool,
+    /// The round up to which it makes no block.
+    bound: AtomicU64,
+    /// The height that the log has brought back.
+    replayed: AtomicU64,
+    /// That, or what peers had when enough of them were first heard, whichever is higher.
+    owed: OnceLock<u64>,
     /// How many others must be there.
     others_needed: AtomicUsize,
     /// When a height was last certified here, in microseconds since the start; 0 if none was.
@@ -74,6 +84,9 @@ impl Vitals {
         Self {
             may_propose: AtomicBool::new(false),
             has_rejoined: AtomicBool::new(false),
+            bound: AtomicU64::new(0),
+            replayed: AtomicU64::new(0),
+            owed: OnceLock::new(),
             others_needed: AtomicUsize::new(usize::from(committee.quorum()) - 1),
             certified: AtomicU64::new(0),
             told: committee.indices().map(|_| AtomicU64::new(0)).collect(),
@@ -87,6 +100,13 @@ impl Vitals {
         let has_rejoined = validator.has_rejoined();
         self.has_rejoined.store(has_rejoined, Ordering::Relaxed);
         self.others_needed.store(needed, Ordering::Relaxed);
+        let bound = validator.consensus().proposed_past();
+        self.bound.store(bound.0, Ordering::Relaxed);
+    }
+
+    /// The log is read, and peers are not connected yet.
+    pub(crate) fn replayed(&self, height: Height) {
+        self.replayed.store(height.0, Ordering::Relaxed);
     }
 
     /// Whether the validator has heard enough to propose.
@@ -114,13 +134,33 @@ impl Vitals {
 }
 
 impl Shared {
+    fn peers_up(&self) -> usize {
+        let up = self.connected.iter();
+        up.filter(|up| up.load(Ordering::SeqCst)).count()
+    }
+
+    /// A peer's stream has come up.
+    pub(crate) fn note_peer(&self) {
+        if self.peers_up() + 1 >= usize::from(self.committee.quorum()) {
+            let told = self.vitals.told(usize::from(self.committee.faults()));
+            let replayed = self.vitals.replayed.load(Ordering::Relaxed);
+            self.vitals.owed.get_or_init(|| told.max(replayed));
+        }
+    }
+
+    /// How many certified heights it lacks of those that it may have shown before its start; none while too few peers have told. A
+    /// start goes back to the last checkpoint, or to a backup.
+    pub(crate) fn lacks_since_start(&self) -> Option<u64> {
+        let owed = self.vitals.owed.get()?;
+        Some(owed.saturating_sub(self.archive.certified().0))
+    }
+
     /// What the validator waits for, unless it is ready: it takes part, it is in step, and heights are certified.
     pub(crate) fn waits(&self) -> Option<Wait> {
         if self.room.is_short() {
             return Some(Wait::Disk);
         }
-        let up = self.connected.iter();
-        let up = up.filter(|up| up.load(Ordering::Relaxed)).count();
+        let up = self.peers_up();
         let needed = self.vitals.others_needed.load(Ordering::Relaxed);
         if up < needed {
             return Some(if self.rival.is_met() {
@@ -141,7 +181,7 @@ impl Shared {
             return Some(Wait::Word);
         }
         if !self.vitals.has_rejoined.load(Ordering::Relaxed) {
-            return Some(Wait::OwnBlock);
+            return Some(Wait::OwnBlock(self.vitals.bound.load(Ordering::Relaxed)));
         }
         let last = self.vitals.certified.load(Ordering::Relaxed);
         if last == 0 {
@@ -151,7 +191,11 @@ impl Shared {
         let idle = pacing.idle_interval_ms * 1_000;
         let silent = self.now().0.saturating_sub(last);
         let most = SILENCE_MAX + BLOCKS_A_HEIGHT * idle + pacing.rest_interval_ms * 1_000;
-        (silent > most).then_some(Wait::NextHeight(silent / 1_000_000))
+        if silent > most {
+            return Some(Wait::NextHeight(silent / 1_000_000));
+        }
+        let lacks = self.lacks_since_start().filter(|lacks| *lacks > 0);
+        lacks.map(Wait::Heights)
     }
 }
 

@@ -60,14 +60,14 @@ pub(crate) fn note_loss(wal: &mut Wal<AnyDisk>) -> Result<(), NodeError> {
     Ok(())
 }
 
-/// Replays the log.
+/// Replays the log, with what [`Resume`] is told of a loss.
 pub(crate) fn run(
     config: &Config,
     ledger: Ledger,
     restored: Restored,
     wal: &Wal<AnyDisk>,
     shared: &Arc<Shared>,
-    lost: bool,
+    (lost, lift_bound): (bool, Option<Round>),
 ) -> Result<Recovered, NodeError> {
     let mut options = Options::new(ledger.snapshot().rules_number(), shared.genesis.rule);
     options.pacing.quorum_wait_micros = config.pacing.quorum_wait_ms * 1000;
@@ -84,6 +84,7 @@ pub(crate) fn run(
         certified: restored.certified,
         uncertified: restored.uncertified,
         lost,
+        lift_bound,
     };
     let committee = &shared.committee;
     let mut validator = Validator::new(committee, shared.me, options, resume);

@@ -273,7 +273,9 @@ impl Node {
             evidence.map_err(|error| NodeError::system("evidence file")(error.into()))?;
         let convictions = evidence.convictions().clone();
         shared.convictions.send_replace(convictions);
-        let mut recovered = recovery::run(&config, ledger, restored, &opened.wal, &shared, lost)?;
+        let told = (lost, how.lift_bound);
+        let mut recovered = recovery::run(&config, ledger, restored, &opened.wal, &shared, told)?;
+        shared.vitals.replayed(recovered.ledger.head().height);
         shared.metrics.show_executed(recovered.ledger.head());
         let (stop_core, core_stopped) = oneshot::channel();
         let stop = CancellationToken::new();

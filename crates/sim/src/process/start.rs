@@ -265,5 +265,6 @@ fn resume(content: &Content) -> Result<Resume, RestartError> {
         certified,
         uncertified: headers.map(|(_, header)| header.clone()).collect(),
         lost: false,
+        lift_bound: None,
     })
 }

@@ -151,3 +151,45 @@ fn a_log_that_was_lost_unnoticed_leads_to_no_second_block() {
     assert!(records.map(|(kind, _)| *kind).any(|kind| kind == lost));
     assert!(net.members[1].validator.may_propose());
 }
+
+/// `perform` would notice a second block of a round.
+#[test]
+fn two_of_four_that_are_lost_stand_until_their_bounds_are_lifted() {
+    let (committee, keys) = committee();
+    let mut net = net(&committee, &keys);
+    net.run_until(Height(8));
+    let pass = |net: &mut Net<'_>| (0..3_000).for_each(|_| net.advance());
+    for at in [2, 3] {
+        net.restart_with(at, &committee, true);
+    }
+    // The harness sends nothing again by itself.
+    for at in [2, 3] {
+        net.stream_blocks_again(at);
+    }
+    pass(&mut net);
+    [2, 3].into_iter().for_each(|at| net.greet(at));
+    pass(&mut net);
+    let round = net.members[0].validator.status().round;
+    pass(&mut net);
+    assert_eq!(net.members[0].validator.status().round, round);
+
+    for at in [2, 3] {
+        let validator = &net.members[at].validator;
+        assert!(validator.may_propose() && !validator.has_rejoined());
+        let resume = Resume {
+            lift_bound: Some(validator.consensus().proposed_past()),
+            ..Resume::default()
+        };
+        net.members[at].head = genesis_header(&committee);
+        net.resume(at, &committee, resume);
+    }
+    for at in [2, 3] {
+        net.greet(at);
+        net.stream_finality_again(at);
+    }
+    net.run_until(Height(30));
+    // The flag is needed once.
+    net.restart(2, &committee);
+    net.stream_finality_again(2);
+    net.run_until(Height(40));
+}

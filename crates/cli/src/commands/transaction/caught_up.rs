@@ -1,0 +1,36 @@
+//! A validator that has just started shows an older state for a while. A number read there would make an earlier transaction once more,
+//! and its receipt would pass for a new payment.
+
+use std::time::Duration;
+
+use anyhow::anyhow;
+use quorate_console::client::Client;
+use quorate_console::failure::{Failure, Kind};
+use quorate_console::tell;
+use tokio::time::{Instant, sleep};
+
+/// How long it is waited for.
+const WAIT: Duration = Duration::from_secs(30);
+/// How long in silence.
+const PATIENCE: Duration = Duration::from_secs(3);
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Waits until sequence numbers can be read at a validator.
+pub(crate) async fn caught_up(client: &Client) -> Result<(), Failure> {
+    let (start, endpoint) = (Instant::now(), client.endpoint());
+    let mut is_told = false;
+    while client.info().await?.catching_up {
+        if start.elapsed() > WAIT {
+            let error = anyhow!(
+                "nothing is signed: {endpoint} has not caught up since its start, and may not know the account's next number. Try \
+                 again later, or at another validator"
+            );
+            return Err(Failure::new(Kind::Endpoint, error));
+        }
+        if start.elapsed() > PATIENCE && !std::mem::replace(&mut is_told, true) {
+            tell!("nothing is signed until {endpoint} has caught up since its start...");
+        }
+        sleep(PAUSE).await;
+    }
+    Ok(())
+}
