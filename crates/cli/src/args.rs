@@ -265,7 +265,7 @@ pub(crate) struct RunArgs {
     /// Only where so many members have started with --lost-disk that the chain stands: the round is the one that `quorate status` says
     /// this validator waits for. It asks all other members, and proposes above the blocks that they show of it. If one of them hides a
     /// block, this validator signs a round twice, and is convicted.
-    #[arg(long, value_name = "ROUND")]
+    #[arg(long, value_name = "ROUND", conflicts_with = "lost_disk")]
     pub(crate) lift_bound: Option<u64>,
     /// While the committee does without this validator, wait for one that has it, instead of stopping.
     #[arg(long)]

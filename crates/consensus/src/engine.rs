@@ -188,6 +188,11 @@ impl Consensus {
         self.proposer.past = self.proposer.past.max(round);
     }
 
+    /// Takes [`Consensus::propose_past`] back, down to the round of the last own block. A block that was sent above it may be repeated.
+    pub const fn lift_past(&mut self, own: Round) {
+        self.proposer.past = own;
+    }
+
     /// Whether proposals are held back: for a validator that does not know yet what it proposed before a restart. A
     /// proposal that was asked for already is not called back.
     pub const fn hold_proposals(&mut self, held_back: bool) {

@@ -14,6 +14,7 @@ pub mod atomic;
 pub mod audit;
 pub mod beacon;
 pub mod bundle;
+pub mod caught_up;
 pub mod ceremony;
 pub mod chain_key;
 pub mod change;

@@ -9,6 +9,7 @@ use quorate_types::{DomainTag, Epoch, IdentityKey, IdentitySignature, Network};
 use serde::Serialize;
 
 use crate::beacon::{BeaconState, submit};
+use crate::caught_up::caught_up;
 use crate::client::Client;
 use crate::failure::{Failure, Kind, OrFail};
 use quorate_node::random;
@@ -43,6 +44,7 @@ pub async fn change(
     validator: IdentityKey,
     operation: impl FnOnce(Turn) -> Operation,
 ) -> Result<Changed, Failure> {
+    caught_up(client).await?;
     let state = BeaconState::ask(client, network).await?;
     let key = operator.public();
     let mut operators = state.told.operators.iter();

@@ -21,7 +21,7 @@
 //!
 //! **A bound that is lifted.** If more members are lost than the quorum can miss, each waits for a round that the rest cannot reach. No rule
 //! is safe then: the last block of each may be with a liar alone. Their operators can take that risk. Such a validator is lost again,
-//! hears *all* others, and proposes above the rounds that they hold from it.
+//! hears *all* others, and proposes above the rounds that they hold from it, and in none that they have left.
 //!
 //! A vote needs no such care: the share over a height's header is the only one that execution can lead to, whatever was
 //! forgotten. Being lost, and the bound once it is known, are records of the log: a crash in between changes nothing.
@@ -89,12 +89,12 @@ impl Guard {
 
     /// The log says that the bound was found before.
     pub(crate) const fn recover_bound(&mut self) {
-        (self.lost, self.believes) = (false, None);
+        self.lost = false;
     }
 
-    /// The same of a bound that does not count: the next one is what so many others hold.
-    pub(crate) const fn lift_bound(&mut self, others: usize) {
-        (self.lost, self.believes) = (true, Some(others));
+    /// That bound does not count: the next one is what so many others hold. `own` is the round of the last own block in the log.
+    pub(crate) const fn lift_bound(&mut self, own: Round, others: usize) {
+        (self.own, self.lost, self.believes) = (own, true, Some(others));
     }
 
     /// An own block is known here, made or read back.
@@ -131,19 +131,25 @@ impl Guard {
             let heard = honest.filter(|greeting| greeting.held <= self.own).count();
             (heard + 1 >= self.quorum).then_some(self.own)?
         };
-        (self.open, self.believes) = (true, None);
+        if self.believes.take().is_some() {
+            // A block up to there that comes late is no news, which would bring the other bound back.
+            self.know_own(bound);
+        }
+        self.open = true;
         Some(bound)
     }
 
     fn bound_of_lost(&self, quorum_round: Round) -> Option<Round> {
         // A peer at round R has a quorum at R - 1, and so has this validator once it has come up.
         let reached = quorum_round.forward(2);
-        let claims = self.greetings.values();
-        let claims = claims.map(|greeting| match self.believes {
-            Some(_) => greeting.held,
-            None => greeting.held.max(greeting.round.forward(1)),
+        let claim = |greeting: &Greeting| greeting.held.max(greeting.round.forward(1));
+        let counted = self.greetings.values().filter(|it| claim(it) <= reached);
+        let counted = counted.map(|greeting| match self.believes {
+            // Peers may have forgotten old blocks, but not those of the round that they wait in, nor of the one above.
+            Some(_) => greeting.held.max(greeting.round.back(1)),
+            None => claim(greeting),
         });
-        let counted: Vec<Round> = claims.filter(|claim| *claim <= reached).collect();
+        let counted: Vec<Round> = counted.collect();
         if counted.len() < self.others_needed() {
             return None;
         }
@@ -176,11 +182,13 @@ mod tests {
 
     #[test]
     fn a_lifted_bound_rests_on_all_others_and_once() {
-        let mut guard = guard(5, false, &[(7, 9), (8, 9), (8, 8)]);
-        guard.lift_bound(4);
+        let mut guard = guard(10, false, &[(0, 9), (7, 9), (0, 8)]);
+        guard.lift_bound(Round(5), 4);
         assert_eq!(guard.open(Round(8)), None, "a quorum is not enough");
         guard.greet(ValidatorIndex(4), greeting(6, 9));
+        assert_eq!(guard.open(Round(5)), None, "it has not come up");
         assert_eq!(guard.open(Round(8)), Some(Round(8)));
+        assert!(!guard.shown_own(Round(7)));
         assert!(guard.shown_own(Round(9)));
         assert_eq!(guard.open(Round(8)), Some(Round(10)));
     }

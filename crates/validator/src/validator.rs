@@ -40,9 +40,6 @@ pub struct Resume {
     pub uncertified: Vec<Header>,
     /// The operator says that the store is not the newest this validator had: its disk was lost, or a backup was restored.
     pub lost: bool,
-    /// The operator says that the chain stands, since too many members wait for it to pass their bounds. One up to this round is found
-    /// anew, by the blocks that all other members show.
-    pub lift_bound: Option<Round>,
 }
 
 /// One validator.
@@ -56,7 +53,8 @@ pub struct Validator {
     guard: Guard,
     /// The operator's word; the log may tell of an earlier loss that is mended.
     told_lost: bool,
-    lift_bound: Option<Round>,
+    /// The highest round of an own block in the log that was read.
+    logged: Round,
     /// Headers signed before a restart, for heights not executed again yet.
     votes: PagedMap<Height, HeaderHash>,
     own_blocks: OwnBlocks,
@@ -116,7 +114,7 @@ impl Validator {
             randomness: None,
             guard,
             told_lost: resume.lost,
-            lift_bound: resume.lift_bound,
+            logged: Round(0),
             votes: PagedMap::new(),
             own_blocks: OwnBlocks::default(),
             post: Post::default(),
@@ -152,6 +150,7 @@ impl Validator {
             Record::Block(block) => {
                 if block.author() == self.me {
                     self.guard.know_own(block.round());
+                    self.logged = self.logged.max(block.round());
                     match self.consensus.was_output(&block.reference()) {
                         true => self.own_blocks.recovered_output(&block),
                         false => self.own_blocks.recovered(&block),
@@ -182,10 +181,6 @@ impl Validator {
             Record::Certified(_) => {}
             Record::Lost => self.guard.recover_lost(),
             Record::Doubtful { round } => self.own_blocks.doubt(round),
-            Record::ProposedPast { round } if Some(round) <= self.lift_bound => {
-                self.own_blocks.doubt(round);
-                self.guard.lift_bound(self.members - 1);
-            }
             Record::ProposedPast { round } => {
                 if self.guard.is_lost() {
                     self.own_blocks.doubt(round);
@@ -196,6 +191,20 @@ impl Validator {
                 self.consensus.propose_past(round);
             }
         }
+    }
+
+    /// After the last record: the operator says that the chain stands, since too many members wait for it to pass their bounds. Whether
+    /// `round` is the bound of a loss which this validator still waits for. If so it is found anew, by the blocks that all others show.
+    pub fn lift_bound(&mut self, round: Round) -> bool {
+        let is_bound =
+            round == self.consensus.proposed_past() && round == self.own_blocks.doubtful();
+        let waits = round > self.logged && !self.told_lost && !self.guard.is_lost();
+        let lifts = self.recovering && is_bound && waits;
+        if lifts {
+            self.consensus.lift_past(self.logged);
+            self.guard.lift_bound(self.logged, self.members - 1);
+        }
+        lifts
     }
 
     /// Ends recovery: from now on blocks are proposed, fetched and signed for.

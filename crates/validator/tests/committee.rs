@@ -383,12 +383,23 @@ impl Net<'_> {
     }
 
     fn restart_with(&mut self, at: usize, committee: &Committee, lost: bool) {
+        self.restart_told(at, committee, lost, |_| ());
+    }
+
+    /// The same, with what its operator says once the log is read.
+    fn restart_told(
+        &mut self,
+        at: usize,
+        committee: &Committee,
+        lost: bool,
+        tell: impl FnOnce(&mut Validator),
+    ) {
         let resume = Resume {
             lost,
             ..Resume::default()
         };
         self.members[at].head = genesis_header(committee);
-        self.resume(at, committee, resume);
+        self.resume(at, committee, resume, tell);
     }
 
     /// Starts member `at` again from a checkpoint and what the log has behind it; the rest of the log is cut off.
@@ -409,12 +420,18 @@ impl Net<'_> {
             certified,
             uncertified: uncertified.map(|(_, header)| header.clone()).collect(),
             checkpoint: Some(checkpoint),
-            ..Resume::default()
+            lost: false,
         };
-        self.resume(at, committee, resume);
+        self.resume(at, committee, resume, |_| ());
     }
 
-    fn resume(&mut self, at: usize, committee: &Committee, resume: Resume) {
+    fn resume(
+        &mut self,
+        at: usize,
+        committee: &Committee,
+        resume: Resume,
+        tell: impl FnOnce(&mut Validator),
+    ) {
         let me = ValidatorIndex(u16::try_from(at).unwrap());
         let log = std::mem::take(&mut self.members[at].log);
         self.queue.retain(|(to, _)| *to != at);
@@ -438,6 +455,7 @@ impl Net<'_> {
                 .validator
                 .recover(Timestamp(self.now), record, &mut out);
         }
+        tell(&mut self.members[at].validator);
         self.members[at]
             .validator
             .start(Timestamp(self.now), &mut out);

@@ -264,6 +264,11 @@ async fn show(
 ) -> Result<(), Failure> {
     let client = Client::connect(endpoint).await?;
     let trust = Trust::establish(trust.genesis.as_deref(), &client).await?;
+    if height.is_none() && client.info().await?.catching_up {
+        tell!(
+            "warning: {endpoint} has not caught up with the chain: balances and sequence numbers may be old"
+        );
+    }
     let shown = match entry(&client, &trust, &EntryKey::Account(id), height).await? {
         Some(Entry { value, header }) => {
             let shown = Shown::new(&id, &header, &trust);

@@ -5,6 +5,7 @@ mod rejection;
 use std::path::Path;
 
 use anyhow::Context;
+use quorate_console::caught_up::caught_up;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::tell;
@@ -52,7 +53,7 @@ impl Market {
         let sequence = match signing.sequence {
             Some(sequence) => sequence,
             None => {
-                transaction::caught_up(&self.client).await?;
+                caught_up(&self.client).await?;
                 let held: Option<Account> = self.entry(&EntryKey::Account(account)).await?;
                 held.map_or(0, |held| held.next_sequence(signing.lane))
             }

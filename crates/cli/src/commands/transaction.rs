@@ -1,6 +1,5 @@
 //! `quorate tx`.
 
-mod caught_up;
 mod effects;
 mod handed;
 mod rejection;
@@ -10,6 +9,7 @@ mod witnesses;
 use std::path::Path;
 
 use anyhow::anyhow;
+use quorate_console::caught_up::caught_up;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
@@ -32,7 +32,6 @@ use super::follow::{self, Destination};
 use super::run::Stop;
 use crate::args::{SigningArgs, TransactionCommand, TrustArgs, Wait};
 use crate::owner::NOBODYS;
-pub(crate) use caught_up::caught_up;
 use effects::ShownFee;
 pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 use handed::rejected;

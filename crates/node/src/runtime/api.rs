@@ -176,7 +176,7 @@ impl LedgerView for Service {
     }
 
     fn is_catching_up(&self) -> bool {
-        self.shared.lacks_since_start() != Some(0)
+        self.shared.is_catching_up()
     }
 
     fn head(&self) -> watch::Receiver<Head> {

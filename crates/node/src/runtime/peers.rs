@@ -179,11 +179,7 @@ impl Peer {
             .peer_connected
             .get_or_create(&label)
             .set(i64::from(up));
-        let was_up = self.shared.connected[self.index.position()].swap(up, Ordering::SeqCst);
-        if up {
-            self.shared.note_peer();
-        }
-        was_up
+        self.shared.connected[self.index.position()].swap(up, Ordering::Relaxed)
     }
 
     /// One connection: greeting, subscription, reading.

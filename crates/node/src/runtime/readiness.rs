@@ -69,14 +69,14 @@ pub(crate) struct Vitals {
     bound: AtomicU64,
     /// The height that the log has brought back.
     replayed: AtomicU64,
-    /// That, or what peers had when enough of them were first heard, whichever is higher.
-    owed: OnceLock<u64>,
     /// How many others must be there.
     others_needed: AtomicUsize,
     /// When a height was last certified here, in microseconds since the start; 0 if none was.
     certified: AtomicU64,
     /// The highest certified height that each member has told.
     told: Vec<AtomicU64>,
+    /// The first one that each has told since the start.
+    first_told: Vec<OnceLock<u64>>,
 }
 
 impl Vitals {
@@ -86,10 +86,10 @@ impl Vitals {
             has_rejoined: AtomicBool::new(false),
             bound: AtomicU64::new(0),
             replayed: AtomicU64::new(0),
-            owed: OnceLock::new(),
             others_needed: AtomicUsize::new(usize::from(committee.quorum()) - 1),
             certified: AtomicU64::new(0),
             told: committee.indices().map(|_| AtomicU64::new(0)).collect(),
+            first_told: committee.indices().map(|_| OnceLock::new()).collect(),
         }
     }
 
@@ -122,37 +122,44 @@ impl Vitals {
     /// A peer says that a height is certified.
     pub(crate) fn tell(&self, peer: ValidatorIndex, height: Height) {
         self.told[peer.position()].fetch_max(height.0, Ordering::Relaxed);
+        self.first_told[peer.position()].get_or_init(|| height.0);
     }
 
     /// A height that some honest peer has told.
     fn told(&self, faults: usize) -> u64 {
         let told = self.told.iter().map(|told| told.load(Ordering::Relaxed));
-        let mut told: Vec<u64> = told.collect();
-        told.sort_unstable();
-        told.into_iter().rev().nth(faults).unwrap_or_default()
+        honest(told.collect(), faults)
+    }
+
+    /// The height that the validator may have shown before its start, which went back to a checkpoint or to a backup. None while too
+    /// few peers have told theirs.
+    fn owed(&self, faults: usize) -> Option<u64> {
+        let first: Vec<u64> = self
+            .first_told
+            .iter()
+            .filter_map(OnceLock::get)
+            .copied()
+            .collect();
+        let is_known = first.len() >= self.others_needed.load(Ordering::Relaxed);
+        is_known.then(|| honest(first, faults).max(self.replayed.load(Ordering::Relaxed)))
     }
 }
 
+/// The highest of these heights that so many liars cannot have made up.
+fn honest(mut heights: Vec<u64>, faults: usize) -> u64 {
+    heights.sort_unstable();
+    heights.into_iter().rev().nth(faults).unwrap_or_default()
+}
+
 impl Shared {
-    fn peers_up(&self) -> usize {
-        let up = self.connected.iter();
-        up.filter(|up| up.load(Ordering::SeqCst)).count()
-    }
-
-    /// A peer's stream has come up.
-    pub(crate) fn note_peer(&self) {
-        if self.peers_up() + 1 >= usize::from(self.committee.quorum()) {
-            let told = self.vitals.told(usize::from(self.committee.faults()));
-            let replayed = self.vitals.replayed.load(Ordering::Relaxed);
-            self.vitals.owed.get_or_init(|| told.max(replayed));
-        }
-    }
-
-    /// How many certified heights it lacks of those that it may have shown before its start; none while too few peers have told. A
-    /// start goes back to the last checkpoint, or to a backup.
-    pub(crate) fn lacks_since_start(&self) -> Option<u64> {
-        let owed = self.vitals.owed.get()?;
-        Some(owed.saturating_sub(self.archive.certified().0))
+    /// Whether its newest certified state may be older than one that it, or its peers, have shown.
+    pub(crate) fn is_catching_up(&self) -> bool {
+        let (faults, certified) = (
+            usize::from(self.committee.faults()),
+            self.archive.certified().0,
+        );
+        let is_far_behind = self.vitals.told(faults).saturating_sub(certified) > HEIGHTS_MAX;
+        is_far_behind || self.vitals.owed(faults).is_none_or(|owed| owed > certified)
     }
 
     /// What the validator waits for, unless it is ready: it takes part, it is in step, and heights are certified.
@@ -160,7 +167,8 @@ impl Shared {
         if self.room.is_short() {
             return Some(Wait::Disk);
         }
-        let up = self.peers_up();
+        let up = self.connected.iter();
+        let up = up.filter(|up| up.load(Ordering::Relaxed)).count();
         let needed = self.vitals.others_needed.load(Ordering::Relaxed);
         if up < needed {
             return Some(if self.rival.is_met() {
@@ -194,8 +202,9 @@ impl Shared {
         if silent > most {
             return Some(Wait::NextHeight(silent / 1_000_000));
         }
-        let lacks = self.lacks_since_start().filter(|lacks| *lacks > 0);
-        lacks.map(Wait::Heights)
+        let owed = self.vitals.owed(usize::from(self.committee.faults()));
+        let lacks = owed.unwrap_or(0).saturating_sub(self.archive.certified().0);
+        (lacks > 0).then_some(Wait::Heights(lacks))
     }
 }
 
@@ -216,8 +225,15 @@ mod tests {
         let vitals = Vitals::new(&committee.unwrap());
         vitals.tell(ValidatorIndex(1), Height(u64::MAX));
         assert_eq!(vitals.told(1), 0);
-        vitals.tell(ValidatorIndex(2), Height(70));
+        assert_eq!(vitals.owed(1), None);
         vitals.tell(ValidatorIndex(3), Height(60));
-        assert_eq!(vitals.told(1), 70);
+        assert_eq!(vitals.owed(1), Some(60));
+        vitals.tell(ValidatorIndex(2), Height(70));
+        assert_eq!((vitals.told(1), vitals.owed(1)), (70, Some(70)));
+        // What it owes does not run away with the chain.
+        vitals.tell(ValidatorIndex(2), Height(99));
+        assert_eq!(vitals.owed(1), Some(70));
+        vitals.replayed(Height(80));
+        assert_eq!(vitals.owed(1), Some(80));
     }
 }

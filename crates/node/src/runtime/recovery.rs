@@ -60,14 +60,14 @@ pub(crate) fn note_loss(wal: &mut Wal<AnyDisk>) -> Result<(), NodeError> {
     Ok(())
 }
 
-/// Replays the log, with what [`Resume`] is told of a loss.
+/// Replays the log.
 pub(crate) fn run(
     config: &Config,
     ledger: Ledger,
     restored: Restored,
     wal: &Wal<AnyDisk>,
     shared: &Arc<Shared>,
-    (lost, lift_bound): (bool, Option<Round>),
+    lost: bool,
 ) -> Result<Recovered, NodeError> {
     let mut options = Options::new(ledger.snapshot().rules_number(), shared.genesis.rule);
     options.pacing.quorum_wait_micros = config.pacing.quorum_wait_ms * 1000;
@@ -84,7 +84,6 @@ pub(crate) fn run(
         certified: restored.certified,
         uncertified: restored.uncertified,
         lost,
-        lift_bound,
     };
     let committee = &shared.committee;
     let mut validator = Validator::new(committee, shared.me, options, resume);
@@ -127,6 +126,15 @@ pub(crate) fn run(
         "recovered"
     );
     Ok(replay.recovered)
+}
+
+/// Does what `--lift-bound` says, if that can be meant.
+pub(crate) fn lift_bound(validator: &mut Validator, round: Round) {
+    if validator.lift_bound(round) {
+        tracing::warn!(%round, "the bound is lifted: this validator proposes above what all other members show of it");
+    } else {
+        tracing::warn!(%round, "no bound is lifted: this validator does not wait for that round, so take --lift-bound out");
+    }
 }
 
 struct Replay<'a> {

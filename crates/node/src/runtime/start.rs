@@ -273,8 +273,10 @@ impl Node {
             evidence.map_err(|error| NodeError::system("evidence file")(error.into()))?;
         let convictions = evidence.convictions().clone();
         shared.convictions.send_replace(convictions);
-        let told = (lost, how.lift_bound);
-        let mut recovered = recovery::run(&config, ledger, restored, &opened.wal, &shared, told)?;
+        let mut recovered = recovery::run(&config, ledger, restored, &opened.wal, &shared, lost)?;
+        if let Some(round) = how.lift_bound {
+            recovery::lift_bound(&mut recovered.validator, round);
+        }
         shared.vitals.replayed(recovered.ledger.head().height);
         shared.metrics.show_executed(recovered.ledger.head());
         let (stop_core, core_stopped) = oneshot::channel();

@@ -265,6 +265,5 @@ fn resume(content: &Content) -> Result<Resume, RestartError> {
         certified,
         uncertified: headers.map(|(_, header)| header.clone()).collect(),
         lost: false,
-        lift_bound: None,
     })
 }

@@ -176,20 +176,23 @@ fn two_of_four_that_are_lost_stand_until_their_bounds_are_lifted() {
     for at in [2, 3] {
         let validator = &net.members[at].validator;
         assert!(validator.may_propose() && !validator.has_rejoined());
-        let resume = Resume {
-            lift_bound: Some(validator.consensus().proposed_past()),
-            ..Resume::default()
-        };
-        net.members[at].head = genesis_header(&committee);
-        net.resume(at, &committee, resume);
+        let bound = validator.consensus().proposed_past();
+        net.restart_told(at, &committee, false, |validator| {
+            assert!(!validator.lift_bound(bound.forward(1)), "another round");
+            assert!(validator.lift_bound(bound));
+        });
     }
     for at in [2, 3] {
         net.greet(at);
         net.stream_finality_again(at);
     }
     net.run_until(Height(30));
-    // The flag is needed once.
-    net.restart(2, &committee);
+    // A flag that is left in does nothing: the other bound has passed, and the last own block is none.
+    let own = net.members[2].validator.consensus().proposed_past();
+    net.restart_told(2, &committee, false, |validator| {
+        assert!((1..=own.0).all(|round| !validator.lift_bound(Round(round))));
+    });
+    net.greet(2);
     net.stream_finality_again(2);
     net.run_until(Height(40));
 }

@@ -10,7 +10,7 @@ pub struct StartOptions {
     /// The data directory is not the newest that this validator had: lost, or restored from a backup. It proposes nothing
     /// until a quorum of others has said what they hold from it. Once is enough: the log remembers.
     pub lost_disk: bool,
-    /// See [`Resume::lift_bound`](quorate_validator::Resume::lift_bound).
+    /// See [`Validator::lift_bound`](quorate_validator::Validator::lift_bound).
     pub lift_bound: Option<Round>,
     /// Whether the mark beside the share's key store is heeded and written: see [`StartedError`](crate::started::StartedError).
     /// Not for shares that never were in a file.

@@ -67,7 +67,6 @@ pub(crate) fn reach(
         certified: restored.certified,
         uncertified: restored.uncertified,
         lost: false,
-        lift_bound: None,
     };
     let rules = ledger.snapshot().rules_number();
     let options = Options::new(rules, genesis.rule);

@@ -4,10 +4,11 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
-use quorate_console::client::Client;
-use quorate_console::failure::{Failure, Kind};
-use quorate_console::tell;
 use tokio::time::{Instant, sleep};
+
+use crate::client::Client;
+use crate::failure::{Failure, Kind};
+use crate::tell;
 
 /// How long it is waited for.
 const WAIT: Duration = Duration::from_secs(30);
@@ -16,19 +17,19 @@ const PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Waits until sequence numbers can be read at a validator.
-pub(crate) async fn caught_up(client: &Client) -> Result<(), Failure> {
+pub async fn caught_up(client: &Client) -> Result<(), Failure> {
     let (start, endpoint) = (Instant::now(), client.endpoint());
     let mut is_told = false;
     while client.info().await?.catching_up {
         if start.elapsed() > WAIT {
             let error = anyhow!(
-                "nothing is signed: {endpoint} has not caught up since its start, and may not know the account's next number. Try \
+                "nothing is signed: {endpoint} has not caught up with the chain, and may not know the account's next number. Try \
                  again later, or at another validator"
             );
             return Err(Failure::new(Kind::Endpoint, error));
         }
         if start.elapsed() > PATIENCE && !std::mem::replace(&mut is_told, true) {
-            tell!("nothing is signed until {endpoint} has caught up since its start...");
+            tell!("nothing is signed until {endpoint} has caught up with the chain...");
         }
         sleep(PAUSE).await;
     }
