@@ -9,6 +9,7 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow};
 use quorate_console::atomic::status_in_epoch;
+use quorate_console::caught_up::{caught_up, warn_if_behind};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
@@ -130,6 +131,9 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
     let signed = gather(transaction, &payer, &handing.signature)?;
     Verified::<SignedAtomic>::check(signed.clone(), &Network::of(&network))
         .or_fail(Kind::Unverified)?;
+    if handing.signing.sequence.is_none() {
+        caught_up(&Client::connect(endpoint).await?).await?;
+    }
     let ((shard, _), known) = ask(&signed.transaction, genesis, endpoint).await?;
     let outcome = match known {
         Some(AtomicStatus::Decided { outcome }) => Some(outcome),
@@ -234,6 +238,7 @@ async fn ask(
     endpoint: &str,
 ) -> Result<((ShardId, Epoch), Option<AtomicStatus>), Failure> {
     let client = Client::connect(endpoint).await?;
+    warn_if_behind(&client).await?;
     let shard = client.info().await?.shard.map(ShardId);
     let shard = shard.ok_or_else(|| client.incomplete("shard"))?;
     let shards = Shards::read(genesis)?;

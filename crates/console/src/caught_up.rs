@@ -24,7 +24,7 @@ pub async fn caught_up(client: &Client) -> Result<(), Failure> {
         if start.elapsed() > WAIT {
             let error = anyhow!(
                 "nothing is signed: {endpoint} has not caught up with the chain, and may not know the account's next number. Try \
-                 again later, or at another validator"
+                 again later"
             );
             return Err(Failure::new(Kind::Endpoint, error));
         }
@@ -32,6 +32,15 @@ pub async fn caught_up(client: &Client) -> Result<(), Failure> {
             tell!("nothing is signed until {endpoint} has caught up with the chain...");
         }
         sleep(PAUSE).await;
+    }
+    Ok(())
+}
+
+/// For whoever only reads.
+pub async fn warn_if_behind(client: &Client) -> Result<(), Failure> {
+    if client.info().await?.catching_up {
+        let endpoint = client.endpoint();
+        tell!("warning: {endpoint} has not caught up with the chain: what it shows may be old");
     }
     Ok(())
 }

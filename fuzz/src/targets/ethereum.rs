@@ -65,6 +65,11 @@ fn update(bytes: &[u8]) -> bool {
     let mut client = SEEN.before.clone();
     let is_taken = client.advance(&SEEN.forks, &update).is_ok();
     if is_taken {
+        let mut signed = SEEN.updates.iter();
+        assert!(
+            signed.any(|it| it.signature == update.signature),
+            "a signature that nobody made"
+        );
         assert_eq!(
             client.states(),
             SEEN.after.states(),

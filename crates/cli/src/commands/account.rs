@@ -1,5 +1,6 @@
 //! `quorate account`.
 
+use quorate_console::caught_up::warn_if_behind;
 use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::output;
@@ -264,10 +265,8 @@ async fn show(
 ) -> Result<(), Failure> {
     let client = Client::connect(endpoint).await?;
     let trust = Trust::establish(trust.genesis.as_deref(), &client).await?;
-    if height.is_none() && client.info().await?.catching_up {
-        tell!(
-            "warning: {endpoint} has not caught up with the chain: balances and sequence numbers may be old"
-        );
+    if height.is_none() {
+        warn_if_behind(&client).await?;
     }
     let shown = match entry(&client, &trust, &EntryKey::Account(id), height).await? {
         Some(Entry { value, header }) => {

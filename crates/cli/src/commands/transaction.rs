@@ -9,7 +9,7 @@ mod witnesses;
 use std::path::Path;
 
 use anyhow::anyhow;
-use quorate_console::caught_up::caught_up;
+use quorate_console::caught_up::{caught_up, warn_if_behind};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
@@ -470,6 +470,7 @@ async fn show(
 ) -> Result<(), Failure> {
     let client = Client::connect(endpoint).await?;
     let trust = Trust::establish(trust.genesis.as_deref(), &client).await?;
+    warn_if_behind(&client).await?;
     let mut shown = Shown::new(id, &trust);
     match client.outcome(*id).await? {
         Some(outcome) => {

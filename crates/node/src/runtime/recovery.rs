@@ -133,7 +133,8 @@ pub(crate) fn lift_bound(validator: &mut Validator, round: Round) {
     if validator.lift_bound(round) {
         tracing::warn!(%round, "the bound is lifted: this validator proposes above what all other members show of it");
     } else {
-        tracing::warn!(%round, "no bound is lifted: this validator does not wait for that round, so take --lift-bound out");
+        let bound = validator.consensus().proposed_past();
+        tracing::warn!(%round, %bound, "no bound is lifted: give the one that this validator waits for, or take --lift-bound out");
     }
 }
 

@@ -47,7 +47,7 @@ pub struct ServiceInfo {
     /// Group key of the genesis: certificates without a beacon's word verify under it. Empty from older programs, where keys never change.
     #[prost(bytes = "bytes", tag = "15")]
     pub first_group_public_key: ::prost::bytes::Bytes,
-    /// Whether the validator has started, and is not back at the heights that it had, or that its peers had then. Its newest certified
+    /// Whether the validator is far behind its peers, or not back at the heights that it or they had at its start. Its newest certified
     /// state may be older than one that it has shown before: take no sequence number from it.
     #[prost(bool, tag = "16")]
     pub catching_up: bool,
