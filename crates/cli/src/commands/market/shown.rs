@@ -107,13 +107,13 @@ impl ShownFeed {
     }
 
     fn row(&self) -> [String; 7] {
-        let age = self.age_ms.map(|ms| format!("{} s", ms / 1_000));
+        let age = self.age_ms.map(seconds);
         let out = self.out.as_ref().map(|why| format!("no: {why}"));
         [
             self.feed.to_string(),
             self.price.clone().unwrap_or_default(),
             age.unwrap_or_default(),
-            format!("{} s", self.age_most_ms / 1_000),
+            seconds(self.age_most_ms),
             percent(self.band_bp),
             percent(self.grid_step),
             out.unwrap_or_else(|| "yes".into()),
@@ -283,6 +283,10 @@ impl Shown {
         }
         text
     }
+}
+
+fn seconds(ms: u64) -> String {
+    format!("{} s", decimal::show(ms.into(), 3))
 }
 
 fn percent(basis_points: u32) -> String {
