@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context;
+use quorate_console::caught_up::warn_if_behind;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
@@ -28,6 +29,7 @@ pub(crate) async fn show(
     let market = market
         .with_context(|| format!("{} is not the genesis file of a market", path.display()))
         .or_fail(Kind::File)?;
+    warn_if_behind(&client).await?;
     let header = trust.verify_own(Some(&client.certificate(None).await?))?;
     // After the certificate: the list is of a newer state then, which has every instrument of this one.
     let listed = instruments(&client).await?;
