@@ -29,6 +29,20 @@ pub(crate) struct Inputs {
     pub(crate) stop: oneshot::Receiver<()>,
 }
 
+impl Inputs {
+    /// The next input, a tick if none comes within `wait`, or nothing once the node stops. Peers leave before that, while clients are
+    /// still served.
+    async fn next(&mut self, wait: Duration) -> Option<Arrival> {
+        tokio::select! {
+            biased;
+            _ = &mut self.stop => None,
+            Some(input) = self.answers.recv() => Some(input.into()),
+            Some(arrival) = self.network.recv() => Some(arrival),
+            () = tokio::time::sleep(wait) => Some(Input::Tick.into()),
+        }
+    }
+}
+
 /// Runs the core until it is told to stop.
 pub(crate) fn run(mut validator: Validator, mut inputs: Inputs, shared: &Arc<Shared>) {
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -70,14 +84,10 @@ async fn drive(validator: &mut Validator, inputs: &mut Inputs, shared: &Arc<Shar
     loop {
         let due = validator.deadline().into_iter().chain(unseen).min();
         let wait = due.map_or(u64::MAX, |due| due.micros_since(shared.now()));
-        let wait = Duration::from_micros(wait);
-        tokio::select! {
-            biased;
-            _ = &mut inputs.stop => return,
-            input = inputs.answers.recv() => taken.extend(input.map(Arrival::from)),
-            input = inputs.network.recv() => taken.extend(input),
-            () = tokio::time::sleep(wait) => taken.push(Input::Tick.into()),
-        }
+        let Some(first) = inputs.next(Duration::from_micros(wait)).await else {
+            return;
+        };
+        taken.push(first);
         while taken.len() < INPUTS_AT_ONCE {
             let answer = inputs.answers.try_recv().map(Arrival::from);
             let Ok(input) = answer.or_else(|_| inputs.network.try_recv()) else {
@@ -170,4 +180,29 @@ fn report(validator: &Validator, shared: &Shared) {
         .lock()
         .expect("no thread panics while it holds the status");
     shown.consensus = status;
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_core_sleeps_while_a_node_without_peers_waits_to_stop() {
+        let (_answering, answers) = mpsc::unbounded_channel();
+        let (stopping, stop) = oneshot::channel();
+        let (_, network) = mpsc::channel(1);
+        let mut inputs = Inputs {
+            answers,
+            network,
+            stop,
+        };
+        let (began, wait) = (Instant::now(), Duration::from_secs(1));
+        let next = inputs.next(wait).await.map(Arrival::into_parts);
+        assert!(matches!(next, Some((Input::Tick, _))));
+        assert_eq!(began.elapsed(), wait);
+        drop(stopping);
+        assert!(inputs.next(wait).await.is_none());
+    }
 }
