@@ -20,8 +20,7 @@ pub(super) trait Affine: Copy + Default {
     fn y(&self) -> &Self::Field;
 
     fn is_identity(&self) -> bool {
-        let zero = Self::Field::default();
-        *self.x() == zero && *self.y() == zero
+        self.x().is_zero() && self.y().is_zero()
     }
 
     /// The point or its inverse.
@@ -37,7 +36,7 @@ pub(super) trait Affine: Copy + Default {
         if self.is_identity() || other.is_identity() {
             return Self::Field::default();
         }
-        if self.x() == other.x() {
+        if self.x().equals(other.x()) {
             // Twice y for the same point, zero for its inverse.
             return self.y().add(other.y());
         }
@@ -46,14 +45,14 @@ pub(super) trait Affine: Copy + Default {
 
     /// The sum, given the inverse of [`Affine::divisor`].
     fn add(&self, other: &Self, inverse: &Self::Field) -> Self {
-        if *inverse == Self::Field::default() {
+        if inverse.is_zero() {
             return match (self.is_identity(), other.is_identity()) {
                 (true, _) => *other,
                 (false, true) => *self,
                 (false, false) => Self::default(),
             };
         }
-        let rise = if self.x() == other.x() {
+        let rise = if self.x().equals(other.x()) {
             let square = self.x().square();
             square.add(&square).add(&square)
         } else {
@@ -216,7 +215,7 @@ impl Around {
             let pairs = distances.iter().zip(&self.scratch.inverses);
             for (place, (distance, inverse)) in pairs.enumerate() {
                 let distance = distance.affine();
-                let tags = (*inverse != blst_fp::default()).then(|| {
+                let tags = (!inverse.is_zero()).then(|| {
                     let sum = center.x.add(&distance.x);
                     // The slopes to D and to its inverse, which has -y.
                     [distance.y.sub(&center.y), distance.y.add(&center.y)].map(|rise| {
@@ -251,18 +250,17 @@ impl<F: Field> Inversion<F> {
     }
 
     fn invert(&mut self) {
-        let zero = F::default();
         let mut prefix = F::one();
         for element in &self.elements {
             self.inverses.push(prefix);
-            if *element != zero {
+            if !element.is_zero() {
                 prefix = prefix.mul(element);
             }
         }
         let mut suffix = prefix.inverse();
         for (inverse, element) in self.inverses.iter_mut().zip(&self.elements).rev() {
-            if *element == zero {
-                *inverse = zero;
+            if element.is_zero() {
+                *inverse = F::default();
                 continue;
             }
             *inverse = inverse.mul(&suffix);

@@ -22,6 +22,8 @@ use crate::bls::{Around, G1, G1Comb, G1Sum, G2, G2Comb, Scalar, SecretScalar, vi
 pub(super) const CANONICAL: u32 = 1 << CHUNK_BITS;
 /// Entries that are compared with one chunk after the other while a core's nearest cache holds them.
 const SCAN_BLOCK: usize = 4096;
+/// How far a window of the table reaches on either side of its center.
+const REACH: u32 = 512;
 /// Lowest of the bits of an x coordinate that are a short tag: one from which on no two multiples have the same.
 const SHORT_TAG_SHIFT: u32 = 0;
 /// Digits from a row of the generator's table to the next: chunks have four.
@@ -42,16 +44,11 @@ pub struct ChunkTable {
 }
 
 impl ChunkTable {
-    /// Computes the table of honest chunks: some hundredths of a second.
+    /// Computes the table of honest chunks: about a hundredth of a second.
     #[must_use]
     pub fn new() -> Self {
-        let mut tags = Vec::with_capacity(CANONICAL as usize);
-        tags.push(short_tag(&G1::identity()));
-        visit_multiples(&G1::generator(), CANONICAL - 1, |_, point| {
-            tags.push(short_tag(point));
-        });
         Self {
-            tags,
+            tags: canonical_tags(),
             generator: G1Comb::new(&G1::generator(), GENERATOR_SPACING),
             generator_of_keys: G2Comb::new(&G2::generator(), KEY_SPACING),
             search: OnceLock::new(),
@@ -104,9 +101,37 @@ impl Default for ChunkTable {
     }
 }
 
+/// Short tags of the multiples below 2^16, window by window: on both sides of a center they share a division, and need no y.
+fn canonical_tags() -> Vec<u32> {
+    let width = 2 * REACH + 1;
+    let mut distances = Vec::with_capacity(REACH as usize);
+    visit_multiples(&G1::generator(), REACH, |_, point| distances.push(*point));
+    let mut tags = vec![short_tag(&G1::identity())];
+    tags.extend(distances.iter().map(short_tag));
+    let step = G1::generator().multiply(&scalar(width.into()));
+    let mut around = Around::default();
+    let windows = (CANONICAL - 1 - REACH).div_ceil(width);
+    visit_multiples(&step, windows, |window, center| {
+        let middle = (window * width) as usize;
+        tags.resize(tags.len() + width as usize, short_tag(center));
+        around.visit(center, &distances, |position, found| {
+            let [plus, minus] = found.expect("centers are further out than distances");
+            tags[middle + position + 1] = shortened(plus);
+            tags[middle - position - 1] = shortened(minus);
+            None::<()>
+        });
+    });
+    tags.truncate(CANONICAL as usize);
+    tags
+}
+
 /// Thirty-two bits of a point. Those of the multiples in the table are all different.
 fn short_tag(point: &G1) -> u32 {
-    let bits = point.tag_of_x() >> SHORT_TAG_SHIFT & u64::from(u32::MAX);
+    shortened(point.tag_of_x())
+}
+
+fn shortened(tag_of_x: u64) -> u32 {
+    let bits = tag_of_x >> SHORT_TAG_SHIFT & u64::from(u32::MAX);
     u32::try_from(bits).expect("32 bits")
 }
 

@@ -8,8 +8,13 @@ use blst::{
 use zeroize::Zeroize;
 
 /// What formulas need of a field that points have their coordinates in.
-pub(in super::super) trait Field: Copy + Default + PartialEq {
+pub(in super::super) trait Field: Copy + Default {
     fn one() -> Self;
+    /// In variable time. Most elements differ in their first word, so this is quicker than `==`, which calls `memcmp`.
+    fn equals(&self, other: &Self) -> bool;
+    fn is_zero(&self) -> bool {
+        self.equals(&Self::default())
+    }
     fn add(&self, other: &Self) -> Self;
     fn sub(&self, other: &Self) -> Self;
     fn mul(&self, other: &Self) -> Self;
@@ -19,12 +24,16 @@ pub(in super::super) trait Field: Copy + Default + PartialEq {
 }
 
 macro_rules! field {
-    ($element:ty, $generator:ident, $add:ident, $sub:ident, $mul:ident, $square:ident, $inverse:ident) => {
+    ($element:ty, $generator:ident, $add:ident, $sub:ident, $mul:ident, $square:ident, $inverse:ident, $($first:tt)+) => {
         impl Field for $element {
             /// The coordinate Z of the generator, which blst keeps with Z = 1.
             fn one() -> Self {
                 // SAFETY: blst returns a pointer to a constant of its own, valid for the whole program.
                 unsafe { (*$generator()).z }
+            }
+
+            fn equals(&self, other: &Self) -> bool {
+                self.$($first)+ == other.$($first)+ && self == other
             }
 
             fn add(&self, other: &Self) -> Self {
@@ -72,7 +81,8 @@ field!(
     blst_fp_sub,
     blst_fp_mul,
     blst_fp_sqr,
-    blst_fp_eucl_inverse
+    blst_fp_eucl_inverse,
+    l[0]
 );
 field!(
     blst_fp2,
@@ -81,7 +91,8 @@ field!(
     blst_fp2_sub,
     blst_fp2_mul,
     blst_fp2_sqr,
-    blst_fp2_eucl_inverse
+    blst_fp2_eucl_inverse,
+    fp[0].l[0]
 );
 
 /// The cube root of unity 0x5f19672fdf76ce51ba69c6076a0f77eaddb3a93be6f89688de17d813620a00022e01fffffffefffe.
