@@ -17,7 +17,7 @@ use tempfile::TempDir;
 const PATIENCE: Duration = Duration::from_secs(180);
 const POLL: Duration = Duration::from_millis(50);
 /// Key stores of tests protect nothing.
-const CHEAP: [&str; 2] = ["--scrypt-log2", "10"];
+const CHEAP: [&str; 2] = ["--scrypt-log2", "8"];
 
 /// Members `m0`, `m1`, ... each with a folder, and the processes that run of them.
 pub(crate) struct Desk {

@@ -87,7 +87,7 @@ impl Town {
         let log = std::fs::File::create(self.home(person).join(log)).unwrap();
         Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(line.split_whitespace())
-            .args(is_cheap.then_some("--scrypt-log2=10"))
+            .args(is_cheap.then_some("--scrypt-log2=8"))
             .args(is_validator.then_some("--exit-with-parent"))
             .current_dir(self.home(person))
             .env_clear()

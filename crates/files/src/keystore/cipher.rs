@@ -12,7 +12,7 @@ use super::passphrase::Passphrase;
 /// log2 of scrypt's n for real keys: 128 MiB and about half a second for each guess.
 pub const SCRYPT_LOG2_DEFAULT: u8 = 17;
 /// log2 of scrypt's n for devnets and tests, whose keys protect nothing: they start in no time.
-pub const SCRYPT_LOG2_DEVNET: u8 = 10;
+pub const SCRYPT_LOG2_DEVNET: u8 = LOG2_LEAST;
 /// Least log2 of n: below it scrypt is no obstacle at all.
 const LOG2_LEAST: u8 = 8;
 /// Greatest log2 of n that is opened: with r = 8 it takes 1 GiB, and a planted file should not take more.

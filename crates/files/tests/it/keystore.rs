@@ -89,7 +89,7 @@ fn secrets_come_back_and_are_not_in_the_file() {
         let text = std::fs::read_to_string(path).unwrap();
         assert!(!text.contains(&hex::encode(*secret)));
         assert!(
-            text.contains("\"n\": 1024"),
+            text.contains("\"n\": 256"),
             "the cost stands in the file: {text}"
         );
     }
@@ -147,8 +147,8 @@ fn other_layouts_are_refused_precisely() {
         ("\"version\": 4", "\"edition\": 4", "json"),
         ("\"scrypt\"", "\"pbkdf2\"", "function"),
         ("\"dklen\": 32", "\"dklen\": 16", "function"),
-        ("\"n\": 1024", "\"n\": 1", "cost"),
-        ("\"n\": 1024", "\"n\": 2097152", "cost"),
+        ("\"n\": 256", "\"n\": 1", "cost"),
+        ("\"n\": 256", "\"n\": 2097152", "cost"),
         ("\"salt\": \"", "\"salt\": \"zz", "hex"),
         ("\"pubkey\": \"", "\"pubkey\": \"00", "public key"),
         (

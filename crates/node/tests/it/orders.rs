@@ -123,7 +123,8 @@ fn keystore() -> Value {
     let (secret, ..) = signer(7, 0);
     let mut rng = ChaCha20Rng::seed_from_u64(7);
     let passphrase = Passphrase::new(PASSPHRASE);
-    let sealed = Keystore::seal_identity(&secret, &passphrase, ScryptCost::DEVNET, &mut rng);
+    let cost = ScryptCost::new(10).unwrap();
+    let sealed = Keystore::seal_identity(&secret, &passphrase, cost, &mut rng);
     let content: Value = serde_json::from_str(&sealed.to_text()).unwrap();
     json!({"passphrase": PASSPHRASE, "content": content})
 }
