@@ -151,3 +151,23 @@ pub(in super::super) fn erase(point: &mut blst_p1_affine) {
     point.x.l.zeroize();
     point.y.l.zeroize();
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn elements_that_differ_in_any_word_are_not_equal() {
+        assert!(blst_fp::default().is_zero() && blst_fp2::default().is_zero());
+        for word in 0..6 {
+            let mut element = blst_fp::default();
+            element.l[word] = 1;
+            assert!(!element.is_zero() && element.equals(&element));
+            for half in 0..2 {
+                let mut wide = blst_fp2::default();
+                wide.fp[half] = element;
+                assert!(!wide.is_zero() && wide.equals(&wide));
+            }
+        }
+    }
+}
