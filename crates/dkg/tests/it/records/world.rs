@@ -14,7 +14,7 @@ use quorate_dkg::{
 };
 use quorate_types::{CeremonyId, DomainTag, Signature, ValidatorIndex};
 
-/// The table of chunks, which takes some hundredths of a second to make.
+/// The table of chunks, which takes a hundredth of a second to make.
 pub(crate) static TABLE: LazyLock<ChunkTable> = LazyLock::new(ChunkTable::new);
 
 pub(crate) fn rng(seed: u64) -> ChaCha20Rng {
