@@ -197,8 +197,9 @@ export class LightClient {
    * Checks a whole `.proof` file and says what it proves.
    * @throws {ProofError} if it proves nothing.
    */
-  verify(bytes: Uint8Array): Proved {
-    const file = readFile(bytes);
+  verify(bytes: Uint8Array | ArrayBuffer): Proved {
+    // A copy, for a part of it is remembered.
+    const file = readFile(new Uint8Array(bytes));
     const { key, chain, shard, epoch, stays, first } = this.#committeeOf(file);
     const { source, height, time, past, claim } = file;
     // Hashes are computed from the claim upwards, and the signature is for what comes out.
@@ -236,8 +237,7 @@ export class LightClient {
     const { shard, epoch, first } = source;
     const chain = chainOf(network, shard);
     this.#committee = { key: new GroupKey(source.key), chain, shard, epoch, stays: false, first };
-    // A copy: `slice` of Node's `Buffer` makes none.
-    this.#vouched = join(source.bytes);
+    this.#vouched = source.bytes;
     return this.#committee;
   }
 }

@@ -75,7 +75,8 @@ function words(...numbers: (bigint | number | boolean)[]): string {
  * the shard's, so that later calls cost less. This finds the points and verifies nothing: the contract does.
  * @throws {ProofError} if the bytes are no such file, or one of its points is none.
  */
-export function evmCall(file: Uint8Array, functionName?: "learn"): EvmCall {
+export function evmCall(bytes: Uint8Array | ArrayBuffer, functionName?: "learn"): EvmCall {
+  const file = new Uint8Array(bytes);
   const { source, signature, claim } = readFile(file);
   const beacon = "key" in source ? source : undefined;
   const points: EvmPoints = {

@@ -17,6 +17,7 @@ test("each claim has its function, and old files become new ones", () => {
     assert.equal(now.functionName, name);
     assert.equal(now.args[0], `0x${named(`${what} under a committee's key`).file}`);
     assert.deepEqual(evmCall(bytesOf(named(`${what}, version 3`).file)), now);
+    assert.deepEqual(evmCall(bytesOf(named(`${what}, version 3`).file).buffer), now);
   }
   const learn = evmCall(bytesOf(named("finality under a beacon's key").file), "learn");
   assert.equal(learn.functionName, "learn");

@@ -55,6 +55,11 @@ test("the reasons of refusals are those of validators", async () => {
   assert.deepEqual({ ...REASONS }, reasons);
 });
 
+test("a file may be an ArrayBuffer, as browsers hand them out", () => {
+  const { pin, file, proved } = files.find(({ what }) => what === "finality under a beacon's key");
+  assert.deepEqual(errorOf(() => LightClient.of(pin).verify(bytesOf(file).buffer)), { proved });
+});
+
 test("a client remembers nothing in the caller's memory", () => {
   const { pin, file, changed: changes } = files.find(({ what }) => what === "finality under a beacon's key");
   const client = LightClient.of(pin);
