@@ -9,30 +9,29 @@ use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
 use quorate_validator::CHECKPOINT_HEIGHTS;
 use tempfile::TempDir;
-use tokio::sync::OnceCell;
 
 use super::committee::{Committee, copy_directory, stop_all, until, until_settled};
+use super::past::Past;
 
 const LOG: &str = "log/0000000000000000.wal";
 
 /// A committee that ran once and was shut down.
-async fn seasoned() -> &'static Committee {
-    static SEASONED: OnceCell<Committee> = OnceCell::const_new();
-    SEASONED
-        .get_or_init(|| async {
-            let committee = Committee::new(6);
-            let members = committee.start_all().await;
-            members[0].submit("something").await.unwrap();
-            until_settled(&members, 1).await;
-            stop_all(members).await;
-            committee
-        })
-        .await
+async fn seasoned() -> Committee {
+    static PAST: Past = Past::new();
+    let committee = Committee::new(6);
+    let run = async {
+        let members = committee.start_all().await;
+        members[0].submit("something").await.unwrap();
+        until_settled(&members, 1).await;
+        stop_all(members).await;
+    };
+    PAST.give(&committee, Box::pin(run)).await;
+    committee
 }
 
 /// A copy of validator 0's store.
 struct Copy {
-    committee: &'static Committee,
+    committee: Committee,
     directory: TempDir,
 }
 
