@@ -42,6 +42,17 @@ pub enum Terms {
 }
 
 impl Terms {
+    /// `call`, `put`, `future` or `perpetual`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Call { .. } => "call",
+            Self::Put { .. } => "put",
+            Self::Future { .. } => "future",
+            Self::Perpetual => "perpetual",
+        }
+    }
+
     /// When the instrument expires, in milliseconds; never for a perpetual.
     #[must_use]
     pub const fn expiry_ms(self) -> Option<u64> {

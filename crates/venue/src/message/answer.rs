@@ -1,6 +1,5 @@
 //! What a venue says.
 
-use quorate_margin::Terms;
 use quorate_settlement::{BudgetKey, Life, Market, SignedOrder};
 use quorate_types::{AccountId, Hash32, InstrumentId, RejectCode};
 use serde::{Deserialize, Serialize};
@@ -443,15 +442,10 @@ pub fn instruments(market: &Market) -> Vec<InstrumentShown> {
         .filter(|(_, of)| of.life == Life::Trading);
     let shown = trading.filter_map(|(id, of)| {
         let terms = of.contract.terms();
-        let (kind, strike) = match terms {
-            Terms::Call { strike, .. } => ("call", Some(strike)),
-            Terms::Put { strike, .. } => ("put", Some(strike)),
-            Terms::Future { .. } => ("future", None),
-            Terms::Perpetual => ("perpetual", None),
-        };
+        let strike = terms.option().map(|(_, strike)| strike);
         Some(InstrumentShown {
             instrument: id.0,
-            kind: kind.to_owned(),
+            kind: terms.name().to_owned(),
             strike: strike.map(decimal),
             expiry_ms: terms.expiry_ms(),
             lot: decimal(i64::from(of.contract.multiplier()) * 100),

@@ -6,7 +6,7 @@ use quorate_console::decimal::{self, LOT_PLACES, PRICE_PLACES, price, quote};
 use quorate_console::output;
 use quorate_console::time::{date_of, time_of};
 use quorate_files::genesis_file::ParametersDocument;
-use quorate_margin::{SCALE, Terms};
+use quorate_margin::SCALE;
 use quorate_settlement::{Asset, Feed, Instrument, Life};
 use quorate_types::{AssetId, FeedId, InstrumentId};
 use serde::Serialize;
@@ -130,12 +130,7 @@ impl ShownInstrument {
         feed: Option<&Feed>,
     ) -> Self {
         let terms = of.contract.terms();
-        let (kind, strike) = match terms {
-            Terms::Call { strike, .. } => ("call", Some(strike)),
-            Terms::Put { strike, .. } => ("put", Some(strike)),
-            Terms::Future { .. } => ("future", None),
-            Terms::Perpetual => ("perpetual", None),
-        };
+        let strike = terms.option().map(|(_, strike)| strike);
         let (life, settled) = match of.life {
             Life::Listed => ("listed", None),
             Life::Trading => ("trading", None),
@@ -149,7 +144,7 @@ impl ShownInstrument {
         Self {
             instrument: id.0,
             feed: of.feed.0,
-            kind,
+            kind: terms.name(),
             strike: strike.map(price),
             expiry_ms: terms.expiry_ms(),
             lot: decimal::show(lot, LOT_PLACES),
