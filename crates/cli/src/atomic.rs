@@ -16,7 +16,8 @@ use quorate_console::output;
 use quorate_console::shards::Shards;
 use quorate_console::{shell, tell};
 use quorate_crossing::{
-    AtomicStatus, AtomicTransaction, Cancel, Network, Outcome, SignedAtomic, Verified,
+    AtomicStatus, AtomicTransaction, Cancel, Network, Outcome, SignedAtomic, TransactionError,
+    Verified,
 };
 use quorate_crypto::IdentitySecret;
 use quorate_files::genesis_file;
@@ -87,15 +88,22 @@ fn sign(owner: &IdentitySecret, transaction: &AtomicTransaction) -> IdentitySign
     owner.sign(DomainTag::AtomicSignature, id.as_ref())
 }
 
-/// The transaction with everybody's signatures, the payer's own among them if it is needed.
+/// The transaction with everybody's signatures, verified, the payer's own among them if it is needed.
 fn gather(
     transaction: AtomicTransaction,
+    network: &Facts,
     payer: &IdentitySecret,
     given: &[(IdentityKey, IdentitySignature)],
 ) -> Result<SignedAtomic, Failure> {
     let mut given: BTreeMap<IdentityKey, IdentitySignature> = given.iter().copied().collect();
-    given.insert(payer.public(), sign(payer, &transaction));
     let owners = transaction.owners();
+    // A file that has lost somebody's payment is whole without that signature, and the others would pay for nothing.
+    if let Some(stranger) = given.keys().find(|key| !owners.contains(key)) {
+        let error = anyhow!("{stranger} has signed, and neither pays nor trades in this file");
+        return Err(of_another_file(error, &transaction));
+    }
+    let own = given.entry(payer.public());
+    own.or_insert_with(|| sign(payer, &transaction));
     let missing = owners.iter().filter(|owner| !given.contains_key(owner));
     let missing: Vec<String> = missing.map(IdentityKey::to_hex).collect();
     if !missing.is_empty() {
@@ -106,8 +114,21 @@ fn gather(
         return Err(Failure::new(Kind::Incomplete, error));
     }
     let signatures = owners.iter().filter_map(|owner| given.remove(owner));
-    let signatures = signatures.collect();
-    Ok(SignedAtomic::new(transaction, signatures))
+    let signed = SignedAtomic::new(transaction, signatures.collect());
+    match Verified::<SignedAtomic>::check(signed.clone(), &Network::of(network)) {
+        Err(error @ TransactionError::Signature { .. }) => {
+            Err(of_another_file(error.into(), &signed.transaction))
+        }
+        checked => checked.map(Verified::into_inner).or_fail(Kind::Unverified),
+    }
+}
+
+/// A signature that is not for this transaction.
+fn of_another_file(error: anyhow::Error, transaction: &AtomicTransaction) -> Failure {
+    let id = transaction.id().0;
+    Failure::new(Kind::Unverified, error).advise(format!(
+        "Nothing is handed in. Everybody must sign the same file: for this one `quorate atomic sign` prints\n  atomic       {id}"
+    ))
 }
 
 fn genesis_of(handing: &AtomicHanding) -> Result<&Path, Failure> {
@@ -128,9 +149,7 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
         return Err(Failure::new(Kind::Usage, error));
     }
     let payer = transaction::open(&handing.from_key, &handing.signing)?;
-    let signed = gather(transaction, &payer, &handing.signature)?;
-    Verified::<SignedAtomic>::check(signed.clone(), &Network::of(&network))
-        .or_fail(Kind::Unverified)?;
+    let signed = gather(transaction, &network, &payer, &handing.signature)?;
     if handing.signing.sequence.is_none() {
         caught_up(&Client::connect(endpoint).await?).await?;
     }
@@ -198,7 +217,7 @@ async fn cancel(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
     }
     let cancel = Cancel {
         signature: payer.sign(DomainTag::AtomicCancel, transaction.id().0.as_ref()),
-        signed: gather(transaction, &payer, &handing.signature)?,
+        signed: gather(transaction, &network, &payer, &handing.signature)?,
         key,
     };
     let bytes = cancel.to_bytes();
@@ -253,5 +272,10 @@ async fn show(file: &AtomicFile, endpoint: &str, json: bool) -> Result<(), Failu
     let standing = Standing::of(asked, found.as_ref(), transaction.expiry);
     let shown = Shown::new(&transaction, &network).standing(standing);
     output::print(json, &shown, Shown::text)?;
+    let (shard, decider) = (asked.0, transaction.decider);
+    let mut parts = transaction.participants.iter();
+    if found.is_none() && shard != decider && parts.all(|part| part.shard != shard) {
+        tell!("Shard {shard} has no part in it, and never hears of it: ask shard {decider}.");
+    }
     Ok(())
 }

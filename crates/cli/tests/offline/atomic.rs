@@ -26,3 +26,44 @@ fn a_market_is_handed_no_atomic_transaction() {
     submit("net/shard-3/genesis.json").fails(2, &["shard 3 is a market"]);
     submit("net/shard-1/genesis.json").fails(3, &["lost.json"]);
 }
+
+#[test]
+fn a_signature_of_another_file_is_refused() {
+    let desk = laid_out::network();
+    let [ada, ben] = ["ada", "ben"].map(|name| desk.identity(name));
+    let payment = |shard: u32, owner: &str| {
+        format!(
+            "[[pays]]\nshard = {shard}\nowner = \"{owner}\"\natoms = \"7\"\n\
+             [[gets]]\nshard = {}\naccount = \"{}\"\natoms = \"7\"\n",
+            3 - shard,
+            "07".repeat(32)
+        )
+    };
+    let half = format!("decider = 1\nexpiry = 0\n{}", payment(1, &ada));
+    let whole = half.clone() + &payment(2, &ben);
+    desk.write("half.toml", &half, 0o644);
+    desk.write("whole.toml", &whole, 0o644);
+    desk.write("other.toml", &format!("nonce = 1\n{whole}"), 0o644);
+    let run = |arguments: &[&str]| {
+        let genesis = ["--genesis", "net/shard-1/genesis.json"];
+        let rest = ["--passphrase-file", "passphrase", "--endpoint", "nowhere"];
+        desk.run(&[&["atomic"], arguments, &genesis, &rest].concat())
+    };
+    let sign = |file, key| {
+        let signed = run(&["sign", file, "--key", key, "--json"]).json();
+        ["atomic", "signature"].map(|name| signed[name].as_str().unwrap().to_owned())
+    };
+    let submit = |file, signatures: &[&str]| {
+        let signatures = signatures.iter().flat_map(|it| ["--signature", it]);
+        let submit = ["submit", file, "--from-key", "ada/identity.json"].into_iter();
+        run(&submit.chain(signatures).collect::<Vec<_>>())
+    };
+    let [_, bens] = sign("whole.toml", "ben/identity.json");
+    let [other, adas] = sign("other.toml", "ada/identity.json");
+
+    submit("half.toml", &[&bens]).fails(5, &[&ben, "neither pays nor trades"]);
+    submit("other.toml", &[&bens]).fails(5, &[&ben, "the same file", &other]);
+    submit("whole.toml", &[&bens, &adas]).fails(5, &[&ada, "the same file"]);
+    // All is well, and it asks the validator.
+    submit("whole.toml", &[&bens]).fails(2, &["nowhere"]);
+}
