@@ -79,7 +79,7 @@ Exit codes:
   5  a certificate, proof, transcript or piece of evidence does not verify
   6  two validators disagree, or a log of a market leads elsewhere
   7  nothing was committed, or a devnet did not get as far as it must
-  8  a validator ended by itself
+  8  a validator or a venue ended by itself
   9  the validator could not start
  10  the transaction was rejected
  11  not complete yet: run the command again later, and it goes on; a payment only with its --sequence

@@ -159,7 +159,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         reason = stop.asked() => reason,
         done = &mut end => {
             let done = done.context("the venue's thread panicked")?;
-            done.context("the venue cannot go on").or_fail(Kind::ValidatorEnded)?;
+            done.map_err(|error| cannot_go_on(error, &config.data_dir))?;
             return Err(anyhow!("the venue ended by itself").into());
         }
     };
@@ -173,6 +173,20 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
     Ok(())
 }
 
+fn cannot_go_on(error: JournalError, data_dir: &Path) -> Failure {
+    let is_behind = matches!(error, JournalError::Behind(_));
+    let error = anyhow::Error::from(error).context("the venue cannot go on");
+    let failure = Failure::new(Kind::ValidatorEnded, error);
+    if !is_behind {
+        return failure;
+    }
+    failure.advise(format!(
+        "Going on could settle trades twice. Stop any other venue with this key. Unless the whole journal is somewhere, move {} away: \
+         the venue then begins with an empty book, and clients take their positions from the chain.",
+        data_dir.display()
+    ))
+}
+
 /// Gives the journal, its state, and whether it is new. Its heights and batches mean something on one shard alone.
 fn open_journal(
     disk: OsDisk,
@@ -184,7 +198,7 @@ fn open_journal(
         .chain(facts.shard.to_bytes())
         .chain(account.0)
         .finish();
-    let (mut journal, state, recovered) = Journal::open(disk, id).map_err(|error| match error {
+    let (mut journal, mut state, recovered) = Journal::open(disk, id).map_err(|error| match error {
         JournalError::Log(WalError::ForeignStore { .. }) => {
             anyhow!(
                 "it is of another chain, shard or account: give this venue a data_dir of its own"
@@ -198,12 +212,8 @@ fn open_journal(
             "a write was cut from the end of the journal: after a crash nobody was told of it; without one the disk has damaged it"
         );
     }
-    let is_new = recovered.last.0 == 0;
-    let state = match is_new {
-        true => journal.begin(unix_millis())?,
-        false => state,
-    };
-    Ok((journal, state, is_new))
+    journal.start(&mut state, unix_millis())?;
+    Ok((journal, state, recovered.last.0 == 0))
 }
 
 impl Running {

@@ -34,6 +34,11 @@ pub enum JournalError {
     /// The state is gone that took the place of the first records.
     #[error("the state that it begins with is damaged: what the venue has promised is not known")]
     StateLost,
+    /// The chain has batches of this venue beyond the journal's last: going on could settle trades twice.
+    #[error(
+        "the chain has executed {0} more of its batches than the journal has: that has lost its end or is an old copy, or another process uses the account"
+    )]
+    Behind(u64),
 }
 
 /// Writes a venue's records.
@@ -78,21 +83,16 @@ impl<D: Disk> Journal<D> {
         Ok((Self { log, since, anew }, state, recovered))
     }
 
-    /// Begins a journal that has no record yet, and gives its first state. Trades and reports are numbered from the microsecond on, so
-    /// that they still ascend for the clients of a venue that has lost its journal.
+    /// Notes a start, in the journal and in the state that it ends with. Trades and reports are numbered from the microsecond on, so
+    /// that they still ascend for the clients of a venue that has lost its journal, or the end of it.
     ///
     /// # Errors
     /// [`JournalError::Log`].
-    pub fn begin(&mut self, now_ms: u64) -> Result<State, JournalError> {
-        let number = now_ms.saturating_mul(1_000);
-        let state = State {
-            count: number,
-            reports: number,
-            ..State::default()
-        };
-        self.log.append(STATE, &state.to_bytes())?;
-        self.flush()?;
-        Ok(state)
+    pub fn start(&mut self, state: &mut State, now_ms: u64) -> Result<(), JournalError> {
+        let started = Record::Started(now_ms.saturating_mul(1_000));
+        state.apply(&started)?;
+        self.append(&[started])?;
+        Ok(self.flush()?)
     }
 
     /// Adds what one step recorded to what the next [`Journal::flush`] makes durable.

@@ -47,6 +47,8 @@ pub enum Record {
     Returned(u64),
     /// The committee of a later epoch was heard of. Batches whose ends are void by these losses are under way again.
     Term(Epoch, Losses),
+    /// The venue was started: trades and reports have numbers above this from here on.
+    Started(u64),
 }
 
 /// A batch, without what its trades say already.
@@ -162,6 +164,10 @@ impl Encode for Record {
                 out.push(8);
                 batched.encode(out);
             }
+            Self::Started(number) => {
+                out.push(9);
+                number.encode(out);
+            }
         }
     }
 }
@@ -193,6 +199,7 @@ impl Decode for Record {
             6 => Self::Returned(Decode::decode(reader)?),
             7 => Self::Term(Decode::decode(reader)?, Decode::decode(reader)?),
             8 => Self::Renewed(Decode::decode(reader)?),
+            9 => Self::Started(Decode::decode(reader)?),
             found => {
                 return Err(CodecError::Variant {
                     value: "record of a venue",

@@ -67,9 +67,9 @@ pub(crate) struct Past {
 pub struct State {
     /// How many orders came so far.
     pub(crate) arrivals: u64,
-    /// How many trades were made.
+    /// The next trade has the number after this.
     pub(crate) count: u64,
-    /// How many reports there were of them.
+    /// The same for the next report of a trade.
     pub(crate) reports: u64,
     /// The newest epoch of the market that was seen, and the losses before it.
     pub(crate) epoch: Epoch,
@@ -198,6 +198,11 @@ impl State {
                 let void;
                 (void, self.past) = past.partition(|past| self.is_void(past.at));
                 void.into_iter().try_for_each(|past| self.revive(past))
+            }
+            Record::Started(number) => {
+                self.count = self.count.max(*number);
+                self.reports = self.reports.max(*number);
+                Ok(())
             }
         }
     }
@@ -355,6 +360,12 @@ impl State {
     pub(crate) fn ended(&self) -> At {
         let ends = self.past.iter().map(|past| past.at);
         ends.max().unwrap_or_default()
+    }
+
+    /// The highest number of a batch that is under way, or remembered.
+    pub(crate) fn last_batch(&self) -> Option<u64> {
+        let past = self.past.iter().map(|past| past.batched.batch);
+        past.chain(self.batches.keys().copied()).max()
     }
 
     /// Whether what was certified there never happened.

@@ -35,6 +35,8 @@ pub struct Venue {
     ended: At,
     /// Batches below this number are executed, as the last view shows.
     executed: u64,
+    /// The highest number that a batch is known to have had.
+    last_batch: Option<u64>,
     /// When batches were handed in for the last time, in milliseconds.
     sent: PagedMap<u64, u64>,
     /// How often each book changed.
@@ -93,6 +95,7 @@ impl Venue {
     pub fn new(facts: Facts, account: AccountId, key: IdentitySecret, state: State) -> Self {
         Self {
             ended: state.ended(),
+            last_batch: state.last_batch(),
             // Batches after the last one that is under way may have ended: only the chain can tell.
             next: None,
             facts,

@@ -103,6 +103,7 @@ fn records() -> Vec<Record> {
         },
         Record::Closed(maker),
         Record::Term(Epoch(1), Losses::default()),
+        Record::Started(1 << 50),
     ]
 }
 

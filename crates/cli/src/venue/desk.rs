@@ -78,6 +78,7 @@ impl Desk {
                 has_seen |= matches!(input, Input::View(_));
                 self.take(input, now_ms, &mut waiting);
             }
+            self.venue.require_whole_journal()?;
             let effects = self.venue.take_effects(now_ms);
             self.journal.append(&effects.records)?;
             self.flush(&inputs)?;

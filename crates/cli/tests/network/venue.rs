@@ -1,5 +1,6 @@
 //! A venue on a market that validators run.
 
+use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, Stdio};
@@ -13,7 +14,7 @@ use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceCli
 use serde_json::Value;
 use tokio::time::timeout;
 
-use crate::committee::{Committee, finished, quorate, telling};
+use crate::committee::{Committee, finished, quorate, telling, until};
 use crate::invented::certificates;
 use crate::layout::UNHURRIED;
 use crate::pinned::Pinned;
@@ -100,6 +101,28 @@ async fn a_venue_settles_while_others_have_all_subscriptions() {
     assert!(output.status.success(), "{:?}: {error}", output.status);
     let log = std::fs::read_to_string(market.path("venue/log.txt")).unwrap();
     assert!(log.contains("no endpoint has a subscription left"), "{log}");
+    half_a_journal_is_refused(market).await;
+}
+
+async fn half_a_journal_is_refused(mut market: Committee) {
+    let journal = market.path("venue/venue-data/journal/0000000000000000.wal");
+    let bytes = std::fs::read(&journal).unwrap();
+    std::fs::write(&journal, &bytes[..bytes.len() / 2]).unwrap();
+    // It takes a quorum to certify the last heights again.
+    (0..3).for_each(|index| market.run(index));
+    market.reach(&[0], 1).await;
+    let mut venue = quorate(&["venue", "--exit-with-parent", "--config"]);
+    venue.arg(market.path("venue/venue.toml"));
+    venue.stdin(Stdio::piped()).stdout(Stdio::null());
+    let log = market.path("venue/again.txt");
+    let mut venue = venue.stderr(File::create(&log).unwrap()).spawn().unwrap();
+    let told = || std::fs::read_to_string(&log).unwrap();
+    let has_ended = async || venue.try_wait().unwrap().is_some();
+    until("the end of the venue", told, has_ended).await;
+    let error = told();
+    assert_eq!(venue.wait().unwrap().code(), Some(8), "{error}");
+    assert!(error.contains("than the journal has"), "{error}");
+    assert!(error.contains("venue-data away"), "{error}");
 }
 
 /// `quorate explore` on a committee's first validator.

@@ -197,14 +197,24 @@ fn many_trades_make_no_state_that_cannot_be_read() {
 }
 
 #[test]
-fn numbers_ascend_though_a_journal_was_lost() {
-    let after_a_trade = |now_ms| {
+fn numbers_ascend_though_a_journal_or_its_end_was_lost() {
+    // All that is left of an earlier run is `kept` trades.
+    let after_a_trade = |kept, now_ms| {
         let mut desk = Desk::open(MemoryDisk::new());
-        desk.state = desk.journal.begin(now_ms).unwrap();
+        if kept > 0 {
+            desk.journal.start(&mut desk.state, 5_000).unwrap();
+            desk.trade(kept);
+        }
+        desk.journal.start(&mut desk.state, now_ms).unwrap();
         desk.trade(1);
         assert_eq!(Desk::open(desk.disk.clone()).state, desk.state);
         (desk.state.count, desk.state.reports)
     };
-    let (lost, next) = (after_a_trade(5_000), after_a_trade(5_001));
-    assert!(next.0 > lost.0 && next.1 > lost.1, "{lost:?}, {next:?}");
+    // A clock that has gone back takes no number back.
+    let lost = after_a_trade(3, 4_000);
+    assert_eq!(lost, (5_000_004, 5_000_004));
+    for kept in [0, 1] {
+        let next = after_a_trade(kept, 5_001);
+        assert!(next.0 > lost.0 && next.1 > lost.1, "{lost:?}, {next:?}");
+    }
 }

@@ -11,6 +11,7 @@ use quorate_settlement::{
 use quorate_types::{DomainTag, Hash32, IdentitySignature, Outcome, RejectCode, Round};
 
 use super::Venue;
+use crate::journal::JournalError;
 use crate::limits::{BATCH_LANE, BATCH_ROUNDS, BATCHES_MAX, BATCHES_SMALL, EXPIRED_MAX, RESEND_MS};
 use crate::record::{Batched, Record};
 use crate::trade::At;
@@ -136,6 +137,20 @@ impl Venue {
             .count()
     }
 
+    /// Requires that the last view has no batch beyond the journal's. A journal without any says nothing: it may be a new one of a venue
+    /// that has traded before.
+    ///
+    /// # Errors
+    /// [`JournalError::Behind`]: trades that seem to wait may be settled, so no effects are to be taken any more.
+    pub fn require_whole_journal(&self) -> Result<(), JournalError> {
+        match (self.last_batch, self.executed.checked_sub(1)) {
+            (Some(last), Some(executed)) if executed > last => {
+                Err(JournalError::Behind(executed - last))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// The last round that is certified, as far as is known.
     fn round(&self) -> Round {
         self.copy
@@ -166,6 +181,7 @@ impl Venue {
             });
             self.record(Record::Batched(batched));
             self.next = Some((sequence + 1, batch + 1));
+            self.last_batch = self.last_batch.max(Some(batch));
         }
         // After a loss there can be more: their turn comes.
         for (number, batch) in self.state.batches.iter().take(BATCHES_MAX) {

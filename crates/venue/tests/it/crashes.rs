@@ -7,7 +7,7 @@ use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_settlement::SignedOperation;
 use quorate_types::{Decode, Encode, Hash32, Height, Outcome};
 use quorate_venue::limits::BATCH_ROUNDS;
-use quorate_venue::{At, Manner, State, Trade};
+use quorate_venue::{At, JournalError, Manner, State, Trade};
 
 use super::world::{ADA, BOB, World};
 
@@ -168,4 +168,26 @@ fn no_trade_is_lost_or_settled_twice_whenever_the_venue_is_killed() {
         trades > 100 && crashes > 100 && void > 10,
         "{trades} trades, {crashes} crashes, {void} void"
     );
+}
+
+#[test]
+fn a_journal_that_lacks_executed_batches_is_noticed() {
+    let mut world = World::new();
+    let mut states = Vec::new();
+    for _ in 0..3 {
+        let batches = world.trade();
+        states.push(world.venue.state().clone());
+        world.settle(&batches[0]);
+        states.push(world.venue.state().clone());
+    }
+    let lacking = states.into_iter().map(|state| {
+        world.go_back_to(state);
+        world.see();
+        match world.venue.require_whole_journal() {
+            Ok(()) => 0,
+            Err(JournalError::Behind(batches)) => batches,
+            Err(error) => panic!("{error}"),
+        }
+    });
+    assert_eq!(lacking.collect::<Vec<_>>(), [2, 2, 1, 1, 0, 0]);
 }

@@ -14,7 +14,7 @@ use quorate_types::{
     AccountId, DomainTag, EntryKey, Epoch, Hash32, Height, IdentityKey, IdentitySignature,
     InstrumentId, Loss, Losses, Outcome, RejectCode, Round, Signature, ThresholdKey,
 };
-use quorate_venue::{At, Effects, Journal, Manner, Placed, Refusal, Venue, View};
+use quorate_venue::{At, Effects, Journal, Manner, Placed, Refusal, State, Venue, View};
 
 pub(crate) const PERPETUAL: InstrumentId = InstrumentId(1);
 pub(crate) const DOLLAR: u128 = 1_000_000;
@@ -298,6 +298,7 @@ impl World {
 
     /// What the venue wants done, once that is durable.
     pub(crate) fn effects(&mut self) -> Effects {
+        self.venue.require_whole_journal().unwrap();
         let effects = self.venue.take_effects(self.now_ms);
         self.journal.append(&effects.records).unwrap();
         self.journal.flush().unwrap();
@@ -337,9 +338,14 @@ impl World {
     pub(crate) fn crash(&mut self, seed: u64) {
         self.disk.crash(seed);
         let (journal, state, _) = Journal::open(self.disk.clone(), [1; 32]).unwrap();
+        self.go_back_to(state);
+        self.journal = journal;
+    }
+
+    /// Starts the venue anew with a state that it has had.
+    pub(crate) fn go_back_to(&mut self, state: State) {
         let key = IdentitySecret::from_bytes(&[1; 32]);
         self.venue = Venue::new(self.setting.facts, self.id(VENUE), key, state);
-        self.journal = journal;
     }
 
     /// Starts the venue anew on an empty disk.
