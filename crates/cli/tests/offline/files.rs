@@ -131,6 +131,8 @@ fn help_lists_the_exit_codes_and_wrong_usage_is_two() {
     desk.write("other", "#!/bin/sh\necho other 1.0\n", 0o755);
     desk.run(&["bench", "compare", "./other"])
         .fails(3, &["is no program of Quorate: give the path"]);
+    desk.run(&["devnet", "--venue", "--seconds", "1", "--shards", "2"])
+        .fails(2, &["--venue", "--shards"]);
     desk.run(&["devnet", "--init-only"])
         .fails(2, &["--data-dir"]);
 }

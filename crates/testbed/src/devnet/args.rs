@@ -78,7 +78,10 @@ pub struct DevnetArgs {
     pub(crate) market: bool,
     /// Run a venue on the market instead, with makers and takers who trade there through such a crash, while it is killed once;
     /// for 40 seconds unless --seconds says otherwise.
-    #[arg(long, requires = "market", conflicts_with_all = ["seed", "svg", "log", "epochs"])]
+    // clap waives `requires` for whatever conflicts with what is required, so those of `market` stand here too.
+    #[arg(long, requires = "market", conflicts_with_all = [
+        "seed", "svg", "log", "epochs", "init_only", "load", "accounts", "shards", "markets", "turns", "epoch_length", "rules",
+    ])]
     pub(crate) venue: bool,
     /// Prices, people and what they want follow from it.
     #[arg(long, value_name = "N", default_value_t = 1, requires = "market")]
