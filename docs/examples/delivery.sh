@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs delivery.toml on a devnet with a market, and leaves the file that was signed in DIR:
+# Runs delivery.toml, once, on a devnet with a market, and leaves the file that was signed in DIR:
 #   quorate devnet --shards 2 --markets 1 --load 2 --turns 0 --data-dir DIR    # in another terminal, until it shows heights
 #   docs/examples/delivery.sh DIR
 set -eu

@@ -1,8 +1,8 @@
 """Quotes a perpetual around its mark at a Quorate venue, anew when the mark moves or the quotes grow old.
 
-    pip install quorate-light websockets
+    pip install ./python websockets     # in a clone; it takes Rust
     quorate devnet --market --venue --seconds 300 --data-dir net     # in another terminal
-    python maker.py net/venue/maker.json net/passphrase ws://127.0.0.1:PORT     # the port stands in net/venue/venue.toml
+    python docs/examples/maker.py net/venue/maker.json net/passphrase ws://127.0.0.1:PORT     # the port stands in net/venue/venue.toml
 """
 
 import json
@@ -12,7 +12,7 @@ from decimal import Decimal
 from pathlib import Path
 
 from quorate_light.orders import Order, Signer
-from websockets.exceptions import ConnectionClosed
+from websockets.exceptions import ConnectionClosed, InvalidHandshake
 from websockets.sync.client import connect
 
 INSTRUMENT = 1
@@ -119,13 +119,16 @@ class Maker:
 
 
 if __name__ == "__main__":
+    if len(sys.argv) != 4:
+        sys.exit(__doc__)
     keystore, passphrase, url = sys.argv[1:]
     signer, maker = Signer.open(Path(keystore).read_text(), Path(passphrase).read_text().splitlines()[0]), Maker()
     while True:
         try:
             with connect(url) as socket:
                 maker.run(Venue(socket, signer))
-        except (ConnectionClosed, OSError):
+        except (ConnectionClosed, InvalidHandshake, OSError) as error:
+            print(f"no venue answers at {url} ({error}): trying again", flush=True)
             time.sleep(1)  # quotes rest until they expire, and the venue remembers what they traded
         except Refused as refused:
             sys.exit(str(refused))

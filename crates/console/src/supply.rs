@@ -122,8 +122,8 @@ impl SupplyLine {
     pub fn load(directory: &Path, shard: ShardId) -> anyhow::Result<Self> {
         let path = directory.join(Self::name(shard));
         let text = read_text(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        let line: Self =
-            serde_json::from_str(&text).with_context(|| format!("{}", path.display()))?;
+        let line: Self = serde_json::from_str(&text)
+            .with_context(|| format!("{} is cut off, or no line of supply", path.display()))?;
         anyhow::ensure!(
             line.shard == shard.0,
             "{} is the line of shard {}",
