@@ -22,7 +22,7 @@ use quorate_settlement::{
 };
 use quorate_types::{
     AccountId, ChainId, Decode, DomainTag, Encode, EntryKey, InstrumentId, MarketGenesis, Outcome,
-    Round, ShardId, TransactionId,
+    RejectCode, Round, ShardId, TransactionId,
 };
 use tokio::time::{Instant, sleep};
 
@@ -210,7 +210,7 @@ impl Exchange {
         Ok(())
     }
 
-    /// Brings the chain its next price.
+    /// Brings the chain its next price; a second time if it has grown old on the way, as at a validator that was paused.
     pub(super) async fn tell_price(
         &mut self,
         client: &Client,
@@ -218,7 +218,15 @@ impl Exchange {
         crashes: bool,
     ) -> Result<(), Failure> {
         let body = self.next_price(crashes);
-        carry_out(client, trust, &self.sign(None, body)).await
+        let signed = self.sign(None, body);
+        match rejection(client, trust, &signed).await? {
+            None => Ok(()),
+            Some(RejectCode::StalePrice) => {
+                let body = self.same_price();
+                carry_out(client, trust, &self.sign(None, body)).await
+            }
+            Some(code) => Err(rejected(&signed, code)),
+        }
     }
 
     /// Offers a price `every` so often while validators come and go: to the next one when one does not have it applied.
@@ -246,15 +254,27 @@ async fn carry_out(
     trust: &Trust,
     signed: &SignedOperation,
 ) -> Result<(), Failure> {
+    let code = rejection(client, trust, signed).await?;
+    code.map_or(Ok(()), |code| Err(rejected(signed, code)))
+}
+
+/// Has the chain execute an operation, and gives the reason if it is not applied.
+async fn rejection(
+    client: &Client,
+    trust: &Trust,
+    signed: &SignedOperation,
+) -> Result<Option<RejectCode>, Failure> {
     let id = TransactionId(signed.operation.id().0);
     let (outcome, _) = submit_certified(client, id, signed.to_bytes(), trust).await?;
-    match outcome {
-        Outcome::Rejected { code } => {
-            let error = anyhow!("{}: {code}", signed.operation.body.name());
-            Err(Failure::new(Kind::Rejected, error))
-        }
-        _ => Ok(()),
-    }
+    Ok(match outcome {
+        Outcome::Rejected { code } => Some(code),
+        _ => None,
+    })
+}
+
+fn rejected(signed: &SignedOperation, code: RejectCode) -> Failure {
+    let error = anyhow!("{}: {code}", signed.operation.body.name());
+    Failure::new(Kind::Rejected, error)
 }
 
 /// Lots that an account holds, as a validator proves; it is given a moment to come to `expected`, as it may be behind.
