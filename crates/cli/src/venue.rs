@@ -81,7 +81,7 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         .with_context(|| format!("cannot use {}", config.data_dir.display()))
         .or_fail(Kind::File)?;
     let _lock = lock(&config.data_dir)?;
-    let (journal, state, is_new) = open_journal(disk, &facts, account)
+    let (journal, state) = open_journal(disk, &facts, account)
         .with_context(|| format!("the journal in {}", config.data_dir.display()))
         .or_fail(Kind::File)?;
     let (open_orders, trades_under_way) = (state.open_orders(), state.trades_under_way());
@@ -113,7 +113,6 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         watched: watched.clone(),
         news,
         batches,
-        is_new,
     };
     std::thread::Builder::new()
         .name("venue".into())
@@ -187,12 +186,12 @@ fn cannot_go_on(error: JournalError, data_dir: &Path) -> Failure {
     ))
 }
 
-/// Gives the journal, its state, and whether it is new. Its heights and batches mean something on one shard alone.
+/// Gives the journal and its state. Its heights and batches mean something on one shard alone.
 fn open_journal(
     disk: OsDisk,
     facts: &Facts,
     account: AccountId,
-) -> anyhow::Result<(Journal<OsDisk>, State, bool)> {
+) -> anyhow::Result<(Journal<OsDisk>, State)> {
     let id = Blake3::new(DomainTag::Store)
         .chain(facts.chain)
         .chain(facts.shard.to_bytes())
@@ -213,7 +212,7 @@ fn open_journal(
         );
     }
     journal.start(&mut state, unix_millis())?;
-    Ok((journal, state, recovered.last.0 == 0))
+    Ok((journal, state))
 }
 
 impl Running {

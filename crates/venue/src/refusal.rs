@@ -18,7 +18,7 @@ pub enum Refusal {
         "log in with an order of no lots, for this venue, whose nonce is the connection's challenge, signed by the account's owner"
     )]
     BadLogin,
-    /// The venue has not heard from the chain yet, or not for long.
+    /// The venue has not heard from the chain yet, or not for long; or batches of a lost journal may still come.
     #[error("the venue does not know the market's state: try again in a moment")]
     NotReady,
     /// Too much waits to be certified.

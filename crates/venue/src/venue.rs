@@ -1,6 +1,7 @@
 //! The venue as a state machine: orders and what is known of the chain come in; answers, trades, books and batches go out.
 
 mod batches;
+mod earlier;
 mod matching;
 mod orders;
 
@@ -16,6 +17,8 @@ use crate::record::Record;
 use crate::refusal::Why;
 use crate::state::State;
 use crate::trade::{At, Trade};
+
+use earlier::Earlier;
 
 pub use batches::ends_a_batch;
 pub use orders::{Manner, Placed};
@@ -37,6 +40,7 @@ pub struct Venue {
     executed: u64,
     /// The highest number that a batch is known to have had.
     last_batch: Option<u64>,
+    earlier: Earlier,
     /// When batches were handed in for the last time, in milliseconds.
     sent: PagedMap<u64, u64>,
     /// How often each book changed.
@@ -105,6 +109,7 @@ impl Venue {
             copy: None,
             seen: None,
             executed: 0,
+            earlier: Earlier::default(),
             sent: PagedMap::new(),
             changes: SortedMap::new(),
             touched: PagedSet::new(),
@@ -158,6 +163,9 @@ impl Venue {
         if self.seen.is_none_or(|(at, _)| at < view.at) {
             // A validator that catches up has ever newer heights, all of them old: only the chain's clock tells.
             self.seen = Some((view.at, now_ms.min(copy.clock().now_ms)));
+        }
+        if self.last_batch.is_none() {
+            self.earlier.see(numbers.1, copy.clock(), now_ms);
         }
         self.copy = Some(copy);
         self.follow(view.at, numbers);

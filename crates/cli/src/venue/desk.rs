@@ -4,16 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_node::time::unix_millis;
-use quorate_settlement::{Account, SignedOperation};
+use quorate_settlement::SignedOperation;
 use quorate_store::disk::OsDisk;
-use quorate_types::{
-    AccountId, Decode, EntryKey, Hash32, IdentityKey, Outcome, RejectCode, SortedMap,
-};
+use quorate_types::{AccountId, EntryKey, Hash32, IdentityKey, Outcome, RejectCode, SortedMap};
+use quorate_venue::limits::BATCH_ROUNDS;
 use quorate_venue::message::{Channel, Request, Told, tell, tell_tickers};
 use quorate_venue::{At, Journal, JournalError, Refusal, Venue, View};
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::watched::Watched;
 
@@ -55,8 +54,6 @@ pub(super) struct Desk {
     pub(super) watched: Watched,
     pub(super) news: broadcast::Sender<News>,
     pub(super) batches: mpsc::Sender<Vec<SignedOperation>>,
-    /// Whether the journal was begun by this process.
-    pub(super) is_new: bool,
 }
 
 /// Answers that wait for the disk.
@@ -119,7 +116,8 @@ impl Desk {
             if std::mem::replace(&mut unheard, batches) < batches {
                 warn!(
                     batches,
-                    "the chain has executed batches whose receipts the endpoint in use does not show: their trades stay `matched`"
+                    "the numbers of batches are used up, and the endpoint in use shows no receipts: their trades stay `matched`. It has \
+                     forgotten them, or another process has signed batches for this account"
                 );
             }
         }
@@ -156,8 +154,18 @@ impl Desk {
 
     fn see(&mut self, view: &View, now_ms: u64) {
         let before = self.venue.state().trades_under_way();
+        let waited = self.venue.waits_for_earlier_batches();
         if let Err(error) = self.venue.see(view, now_ms) {
             warn!(height = view.at.height.0, %error, "what the chain certified makes no market");
+        }
+        match (waited, self.venue.waits_for_earlier_batches()) {
+            (false, true) => warn!(
+                "the journal is new, and this venue has traded before: earlier orders, nonces and reports are not known. If that \
+                 journal is still there, stop, and name its data_dir. Nothing is matched until its batches have expired, in \
+                 {BATCH_ROUNDS} rounds"
+            ),
+            (true, false) => info!("earlier batches have expired: orders are matched"),
+            _ => {}
         }
         let trades = self.venue.state().trades_under_way() - before;
         if trades > 0 {
@@ -168,22 +176,15 @@ impl Desk {
         }
     }
 
-    /// Tells the operator what the first view shows to be amiss.
+    /// Tells the operator if the first view lacks the venue's account.
     fn judge_start(&self, view: &View) {
         let account = self.venue.account();
         let mut entries = view.entries.iter();
-        let own = entries.find(|(key, _)| *key == EntryKey::Account(account));
-        match own.and_then(|(_, bytes)| Account::from_bytes(bytes).ok()) {
-            None => warn!(
+        if !entries.any(|(key, _)| *key == EntryKey::Account(account)) {
+            warn!(
                 %account,
                 "the venue has no account on the market: `quorate tx create-account` opens it, if this is the right key"
-            ),
-            Some(own) if self.is_new && own.venue_sequence > 0 => warn!(
-                batches = own.venue_sequence,
-                "the journal is new, and this venue has traded before: earlier orders, nonces and reports are not known. If that \
-                 journal is still there, stop, and name its data_dir"
-            ),
-            Some(_) => {}
+            );
         }
     }
 

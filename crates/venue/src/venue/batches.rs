@@ -151,6 +151,12 @@ impl Venue {
         }
     }
 
+    /// Whether the chain has executed batches though the journal has none, and more of them may come. Nothing is matched meanwhile.
+    #[must_use]
+    pub const fn waits_for_earlier_batches(&self) -> bool {
+        self.earlier.may_come() && self.last_batch.is_none()
+    }
+
     /// The last round that is certified, as far as is known.
     fn round(&self) -> Round {
         self.copy

@@ -67,7 +67,7 @@ impl Venue {
         }
         // The copy's clock stands still, so its price never grows stale.
         let is_old = |(_, seen_ms)| now_ms.saturating_sub(seen_ms) > VIEW_LIFE_MS;
-        if meets && self.seen.is_none_or(is_old) {
+        if meets && (self.seen.is_none_or(is_old) || self.waits_for_earlier_batches()) {
             return Err(Refusal::NotReady);
         }
         if meets && self.state.trades_under_way() >= OPEN_FILLS_MAX {

@@ -7,7 +7,7 @@ use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_settlement::SignedOperation;
 use quorate_types::{Decode, Encode, Hash32, Height, Outcome};
 use quorate_venue::limits::BATCH_ROUNDS;
-use quorate_venue::{At, JournalError, Manner, State, Trade};
+use quorate_venue::{At, JournalError, Manner, Refusal, State, Trade};
 
 use super::world::{ADA, BOB, World};
 
@@ -190,4 +190,37 @@ fn a_journal_that_lacks_executed_batches_is_noticed() {
         }
     });
     assert_eq!(lacking.collect::<Vec<_>>(), [2, 2, 1, 1, 0, 0]);
+}
+
+#[test]
+fn a_new_journal_matches_nothing_while_a_batch_of_the_lost_one_may_come() {
+    // It comes in its last round, or never. The first view of the new journal is older than the batch.
+    for comes in [true, false] {
+        let mut world = World::new();
+        let first = world.trade().remove(0);
+        world.settle(&first);
+        let old = world.view();
+        world.pass(1_000);
+        world.outlast_batches();
+        let (held, late) = (world.held(ADA), world.trade().remove(0));
+        world.lose_journal();
+        world.venue.see(&old, world.now_ms).unwrap();
+        world.place(BOB, -2, 2_000, Manner::Limit).unwrap();
+        let buy = |world: &mut World| world.place(ADA, 2, 2_000, Manner::Limit).map(drop);
+        while world.next().height.0 < late.operation.valid_until_round.0 {
+            world.end_block();
+            world.see();
+            assert_eq!(buy(&mut world), Err(Refusal::NotReady));
+        }
+        if comes {
+            assert!(world.carry_out(&late).is_ok());
+            world.outlast_batches();
+            assert_eq!(buy(&mut world), Err(Refusal::NotReady));
+        }
+        world.outlast_batches();
+        buy(&mut world).unwrap();
+        let batch = world.effects().batches.remove(0);
+        world.settle(&batch);
+        assert_eq!(world.held(ADA), held + 2 + i64::from(comes));
+    }
 }

@@ -95,8 +95,7 @@ fn a_batch_that_had_expired_among_the_lost_heights_settles_its_trades_once() {
     let mut world = World::new();
     let (held, kept) = (world.held(ADA), world.keep());
     let first = [world.trade().remove(0), world.trade().remove(0)];
-    (0..BATCH_ROUNDS + 5).for_each(|_| world.end_block());
-    world.see();
+    world.outlast_batches();
     let renewed = world.effects().batches;
     renewed.iter().for_each(|batch| world.settle(batch));
 
@@ -123,11 +122,13 @@ fn trades_behind_a_batch_that_is_forgotten_get_other_numbers() {
     certified(&mut world);
     world.lose_journal();
     world.see();
+    world.outlast_batches();
     let stranded = certified(&mut world);
     world.turn(Some(kept));
     assert!(matches!(world.order(&stranded).1, Outcome::Rejected { .. }));
-    (0..BATCH_ROUNDS + 5).for_each(|_| world.end_block());
-    world.see();
+    // The rounds that were lost, and those of the batch.
+    world.outlast_batches();
+    world.outlast_batches();
     let again = world.effects().batches;
     world.settle(&again[0]);
     assert_eq!(world.held(ADA), held + 1);

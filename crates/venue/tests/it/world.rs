@@ -14,6 +14,7 @@ use quorate_types::{
     AccountId, DomainTag, EntryKey, Epoch, Hash32, Height, IdentityKey, IdentitySignature,
     InstrumentId, Loss, Losses, Outcome, RejectCode, Round, Signature, ThresholdKey,
 };
+use quorate_venue::limits::BATCH_ROUNDS;
 use quorate_venue::{At, Effects, Journal, Manner, Placed, Refusal, State, Venue, View};
 
 pub(crate) const PERPETUAL: InstrumentId = InstrumentId(1);
@@ -194,6 +195,12 @@ impl World {
         let context = self.context();
         self.market.end_of_block(context);
         self.height = self.height.next();
+    }
+
+    /// The chain goes on for longer than a batch is good, and the venue sees that.
+    pub(crate) fn outlast_batches(&mut self) {
+        (0..BATCH_ROUNDS + 5).for_each(|_| self.end_block());
+        self.see();
     }
 
     /// Where the chain is.
