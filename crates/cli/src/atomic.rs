@@ -269,13 +269,8 @@ async fn ask(
 async fn show(file: &AtomicFile, endpoint: &str, json: bool) -> Result<(), Failure> {
     let (transaction, network) = read(&file.file, &file.genesis)?;
     let (asked, found) = ask(&transaction, &file.genesis, endpoint).await?;
-    let standing = Standing::of(asked, found.as_ref(), transaction.expiry);
+    let standing = Standing::of(asked, found.as_ref(), &transaction);
     let shown = Shown::new(&transaction, &network).standing(standing);
     output::print(json, &shown, Shown::text)?;
-    let (shard, decider) = (asked.0, transaction.decider);
-    let mut parts = transaction.participants.iter();
-    if found.is_none() && shard != decider && parts.all(|part| part.shard != shard) {
-        tell!("Shard {shard} has no part in it, and never hears of it: ask shard {decider}.");
-    }
     Ok(())
 }

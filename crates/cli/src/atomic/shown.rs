@@ -66,15 +66,18 @@ pub(super) struct Standing {
     epoch: u64,
     /// It is `unknown` past its expiry, which does not tell whether it happened.
     may_be_forgotten: bool,
+    /// Whether the shard decides, pays or gets. No other ever hears of it.
+    has_part: bool,
 }
 
 impl Standing {
     pub(super) fn of(
         (shard, epoch): (ShardId, Epoch),
         status: Option<&AtomicStatus>,
-        expiry: Epoch,
+        transaction: &AtomicTransaction,
     ) -> Self {
-        let may_be_forgotten = status.is_none() && epoch > expiry;
+        let may_be_forgotten = status.is_none() && epoch > transaction.expiry;
+        let has_part = shard == transaction.decider || transaction.participant(shard).is_some();
         let status = match status {
             None => "unknown",
             Some(AtomicStatus::Pending { .. }) => "pending",
@@ -92,6 +95,7 @@ impl Standing {
             status,
             epoch: epoch.0,
             may_be_forgotten,
+            has_part,
         }
     }
 
@@ -101,7 +105,13 @@ impl Standing {
             status,
             epoch,
             may_be_forgotten,
+            has_part,
         } = self;
+        if !has_part {
+            return format!(
+                "status       {status}: shard {shard} has no part in it, and never hears of it. Ask the decider\n"
+            );
+        }
         if *may_be_forgotten {
             return format!(
                 "status       {status}: it may have committed and been forgotten, for shard {shard} is in epoch {epoch}, past the \
@@ -255,21 +265,5 @@ impl ShownOperation {
             ));
         }
         text
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_unknown_past_its_expiry_may_have_happened() {
-        let standing = |epoch, status| Standing::of((ShardId(3), Epoch(epoch)), status, Epoch(1));
-        let early = standing(1, None).text();
-        assert!(early.ends_with("unknown, as shard 3 proves\n"), "{early}");
-        let late = standing(3, None);
-        assert_eq!((late.status, late.may_be_forgotten), ("unknown", true));
-        assert!(late.text().contains("may have committed"));
-        assert!(!standing(3, Some(&AtomicStatus::Held)).may_be_forgotten);
     }
 }

@@ -1,7 +1,8 @@
+use quorate_crossing::AtomicStatus;
 use quorate_types::{AccountId, ChainId, GenesisAsset, NetworkShard, ThresholdKey};
 
 use super::*;
-use crate::atomic::shown::Shown;
+use crate::atomic::shown::{Shown, Standing};
 
 /// Two shards of payments and a market.
 fn network() -> Shards {
@@ -102,4 +103,26 @@ fn nobody_is_shown_a_way_back_where_a_market_decides() {
     assert!(!may_cancel(EXAMPLE));
     let (payments, _) = EXAMPLE.split_once("[trade]").unwrap();
     assert!(may_cancel(&payments.replace("decider = 3", "decider = 1")));
+}
+
+#[test]
+fn what_a_shard_does_not_know_may_have_happened() {
+    let mut transaction = read(EXAMPLE).unwrap();
+    transaction.expiry = Epoch(1);
+    let standing =
+        |shard, epoch, status| Standing::of((ShardId(shard), Epoch(epoch)), status, &transaction);
+    let held = Some(&AtomicStatus::Held);
+    for (standing, text, may_be_forgotten, has_part) in [
+        (standing(3, 1, None), "unknown, as shard 3", false, true),
+        (standing(1, 3, None), "may have committed", true, true),
+        (standing(1, 3, held), "held, as shard 1", false, true),
+        (standing(2, 1, None), "shard 2 has no part", false, false),
+        (standing(2, 3, None), "shard 2 has no part", true, false),
+    ] {
+        let json = serde_json::to_value(&standing).unwrap();
+        assert_eq!(json["may_be_forgotten"], may_be_forgotten, "{json}");
+        assert_eq!(json["has_part"], has_part, "{json}");
+        let shown = Shown::new(&transaction, &network()).standing(standing);
+        assert!(shown.text().contains(text), "{}", shown.text());
+    }
 }
