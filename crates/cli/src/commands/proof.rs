@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context, anyhow};
 use quorate_console::beacon::{key_of, read_network};
 use quorate_console::bundle::{self, KeyArgs, Verdict, verify_under, vouched};
+use quorate_console::caught_up::warn_if_behind;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::{Asking, remind};
@@ -43,6 +44,10 @@ async fn get(subject: ProofSubject, endpoint: &str, json: bool) -> Result<(), Fa
             (get, None, Some(Subject::TransactionId(id)))
         }
     };
+    // Who names neither a height nor a transaction asks for the newest.
+    if height.is_none() && !matches!(asked, Some(Subject::TransactionId(_))) {
+        warn_if_behind(&client).await?;
+    }
     let fetched = fetch(&client, asked, height, &args).await;
     let (bytes, verified, source) = fetched.map_err(|failure| args.beacon_key.doubted(failure))?;
     print(&args.out, bytes, &verified, source, None, json)

@@ -260,6 +260,11 @@ async fn an_equal_payment_at_a_validator_that_has_just_started_is_another_one() 
     (0..3).for_each(|index| committee.kill(index));
     committee.run(0);
     committee.reach(&[0], 0).await;
+    let out = committee.path("old.proof").display().to_string();
+    let get = ["proof", "get", "account", to, "--out", &out];
+    let got = finished(&[&get[..], &["--endpoint", &endpoint]].concat());
+    let warning = String::from_utf8_lossy(&got.stderr);
+    assert!(warning.contains("what it shows may be old"), "{warning}");
     let paying = telling(&pay, "has caught up");
     (1..3).for_each(|index| committee.run(index));
     let paid = json(&paying.wait_with_output().unwrap().stdout);
