@@ -5,6 +5,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::shards::Shards;
 use quorate_console::supply::SupplyLine;
 use quorate_console::{output, tell};
+use quorate_crossing::{AuditError, Supply};
 
 use crate::args::AuditArgs;
 
@@ -17,7 +18,7 @@ pub(crate) async fn run(args: AuditArgs, json: bool) -> Result<(), Failure> {
                 let line = SupplyLine::load(directory, shard).or_fail(Kind::File)?;
                 lines.push(line.verify(&shards)?);
             }
-            judge(&shards, &lines)?
+            judge(&shards, &lines).map_err(|failure| with_ages(failure, &lines))?
         }
         None => {
             let endpoints = shards.endpoints(&args.shards).or_fail(Kind::Usage)?;
@@ -35,4 +36,19 @@ pub(crate) async fn run(args: AuditArgs, json: bool) -> Result<(), Failure> {
     };
     output::print(json, &audited, Audited::text)?;
     Ok(())
+}
+
+/// Files cannot be asked for a newer line, which alone tells a sender that is behind from money that was made.
+fn with_ages(failure: Failure, lines: &[Supply]) -> Failure {
+    let Some(&AuditError::Cut { from, .. }) = failure.cause() else {
+        return failure;
+    };
+    let Some(sender) = lines.iter().find(|line| line.shard == from) else {
+        return failure;
+    };
+    failure.advise(format!(
+        "Either money was made, or the line of shard {from}, at height {}, is older than the receiver's. An audit with validators tells \
+         which; do not mix the lines of two audits.",
+        sender.height
+    ))
 }

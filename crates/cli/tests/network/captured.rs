@@ -110,6 +110,9 @@ pub(crate) async fn require_found_out(one: &Shard, two: &Shard, lines: &Path) {
             assert_eq!(code, Some(18), "{story}");
             assert!(story.contains(verdict), "{story}");
         }
+        let (_, story) = audit(&["--lines", folder]);
+        let may_be_older = story.contains("the line of shard 1, at height");
+        assert_eq!(may_be_older, verdict.contains("which sent"), "{story}");
     }
     // The last audit has not come to the second shard.
     assert!(!lines.join("supply-2.json").exists(), "an older line stays");
