@@ -72,6 +72,17 @@ pub(crate) async fn run(
     }
 }
 
+/// The key that signs rounds, and whose word it is. A shard that has none of its own has its beacon's.
+fn key_in(path: &Path) -> Result<(ThresholdKey, String), Failure> {
+    let genesis = genesis_file::read(path).or_fail(Kind::File)?;
+    let file = format!("the genesis file {}", path.display());
+    let beacon = genesis.network.and_then(|network| network.beacon);
+    Ok(match beacon.filter(|_| genesis.rounds.is_none()) {
+        Some(beacon) => (beacon.group_key, format!("the beacon in {file}")),
+        None => (genesis.group_key, file),
+    })
+}
+
 async fn show(
     round: Option<RandomRound>,
     trust: &TrustArgs,
@@ -79,7 +90,13 @@ async fn show(
     json: bool,
 ) -> Result<(), Failure> {
     let client = Client::connect(endpoint).await?;
-    let trust = Trust::establish(trust.genesis.as_deref(), &client).await?;
+    let (key, source) = match &trust.genesis {
+        Some(path) => key_in(path)?,
+        None => {
+            let trust = Trust::establish(None, &client).await?;
+            (trust.group_key, trust.source)
+        }
+    };
     let answer = client.randomness(round).await?;
     let found = RandomRound(answer.round);
     let signature = array(&answer.signature, "signature").or_fail(Kind::Endpoint)?;
@@ -88,9 +105,8 @@ async fn show(
         let error = anyhow!("asked for another round, the endpoint answers with {found}");
         return Err(Failure::new(Kind::Unverified, error));
     }
-    let source = &trust.source;
     let randomness = shown
-        .verify(&trust.group_key)
+        .verify(&key)
         .with_context(|| {
             format!("the round does not verify under the key of {source}: the endpoint is of another chain, or lies")
         })
@@ -102,7 +118,7 @@ async fn show(
             ("signature", shown.signature.clone()),
             (
                 "verified",
-                format!("yes; the group key is that of {}", trust.source),
+                format!("yes; the group key is that of {source}"),
             ),
         ])
     })?;
@@ -123,13 +139,7 @@ fn verify(
         .or_fail(Kind::File)?;
     let (key, trusted) = match (group_key, genesis) {
         (Some(key), _) => (key, GIVEN.to_owned()),
-        (None, Some(path)) => {
-            let genesis = genesis_file::read(path).or_fail(Kind::File)?;
-            (
-                genesis.group_key,
-                format!("the genesis file {}", path.display()),
-            )
-        }
+        (None, Some(path)) => key_in(path)?,
         (None, None) => {
             let error = anyhow!("give the group key to trust: --group-key KEY or --genesis FILE");
             return Err(Failure::new(Kind::Usage, error));

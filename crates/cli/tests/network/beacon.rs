@@ -125,6 +125,16 @@ fn require_no_shard(beacon: &Beacon, shard: &Shard) {
     }
 }
 
+async fn a_shards_genesis_verifies_rounds(beacon: &Beacon, shard: &Shard) {
+    let (endpoint, genesis) = (beacon.committee.public(0), shard.genesis_file());
+    let show = ["randomness", "show", "--endpoint", &endpoint];
+    let has_a_round = async || finished(&show).status.success();
+    until("a round", || beacon.committee.log(0), has_a_round).await;
+    let shown = finished(&[&show[..], &["--genesis", &genesis]].concat());
+    let text = String::from_utf8_lossy(&shown.stdout);
+    assert!(text.contains("that of the beacon in"), "{shown:?}");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let directory = tempfile::tempdir().unwrap();
@@ -178,6 +188,8 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let drawn = async || sits(&beacon.validator(&["list"]).1);
     until("the next draw", || beacon.committee.log(0), drawn).await;
     let drawn = beacon.committee.highest(&ALL).await;
+
+    a_shards_genesis_verifies_rounds(&beacon, &one).await;
 
     // One file, from the beacon's key down to a balance.
     let proof = root.join("account.proof").display().to_string();
