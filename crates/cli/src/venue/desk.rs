@@ -162,7 +162,7 @@ impl Desk {
             (false, true) => warn!(
                 "the journal is new, and this venue has traded before: earlier orders, nonces and reports are not known. If that \
                  journal is still there, stop, and name its data_dir. Nothing is matched until its batches have expired, in \
-                 {BATCH_ROUNDS} rounds"
+                 {BATCH_ROUNDS} rounds or more"
             ),
             (true, false) => info!("earlier batches have expired: orders are matched"),
             _ => {}

@@ -34,6 +34,8 @@ impl Earlier {
             Some(Wait::View(since_ms)) if clock.now_ms >= since_ms => {
                 Some(Wait::Round(clock.round.forward(BATCH_ROUNDS)))
             }
+            // The venue's clock may have been ahead.
+            Some(Wait::View(since_ms)) => Some(Wait::View(since_ms.min(now_ms))),
             Some(Wait::Round(last)) if clock.round > last => None,
             wait => wait,
         };

@@ -224,3 +224,18 @@ fn a_new_journal_matches_nothing_while_a_batch_of_the_lost_one_may_come() {
         assert_eq!(world.held(ADA), held + 2 + i64::from(comes));
     }
 }
+
+#[test]
+fn a_new_journal_does_not_wait_for_a_clock_that_was_ahead() {
+    let mut world = World::new();
+    let first = world.trade().remove(0);
+    world.settle(&first);
+    world.lose_journal();
+    let (view, ahead_ms) = (world.view(), world.now_ms + 3_600_000);
+    world.venue.see(&view, ahead_ms).unwrap();
+    for _ in 0..3 {
+        assert!(world.venue.waits_for_earlier_batches());
+        world.outlast_batches();
+    }
+    assert!(!world.venue.waits_for_earlier_batches());
+}
