@@ -126,7 +126,8 @@ pub(crate) async fn require_executed(
             let error = anyhow!(
                 "shard {shard} accepted {accepted} transfers in lane {lane}, and executed {executed}"
             );
-            return Err(Failure::new(Kind::NothingCommitted, error));
+            let advice = "If a validator was paused, it may have ordered some too early: a client sends those again, the load does not.";
+            return Err(Failure::new(Kind::NothingCommitted, error).advise(advice.into()));
         } else {
             tokio::time::sleep(POLL).await;
         }
