@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use quorate_types::{Hash32, NextCommittee};
 
+use crate::keystore::is_erased;
 use crate::plain::{Audience, Existing, WriteError, write_file};
 
 /// Writes the word, over one about another committee: `names` differ in the rules alone.
@@ -36,11 +37,16 @@ pub fn is_taken(share: &Path) -> bool {
     !read(share).is_empty()
 }
 
-/// The hashes of what may name the committee; none if the operator has said nothing.
+/// The hashes of what may name the committee; none if the operator has said nothing, or the share is erased: a chain that went over
+/// to such shares would stop for good.
 #[must_use]
 pub fn read(share: &Path) -> Vec<Hash32> {
     let text = std::fs::read_to_string(path_of(share)).unwrap_or_default();
-    text.lines().filter_map(Hash32::from_hex).collect()
+    let mut names: Vec<Hash32> = text.lines().filter_map(Hash32::from_hex).collect();
+    if !names.is_empty() && is_erased(share) {
+        names.clear();
+    }
+    names
 }
 
 /// Whether a file is the one that [`write()`] makes for a share, there yet or not.

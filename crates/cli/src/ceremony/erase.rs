@@ -197,7 +197,7 @@ fn require_handed_over(path: &Path, found: &Transcript, file: &Path) -> anyhow::
 }
 
 /// Requires that no validator sits with a share: without it none can start.
-pub(super) fn require_unused(share: &Path) -> anyhow::Result<()> {
+fn require_unused(share: &Path) -> anyhow::Result<()> {
     let Some(mark) = started::needed(share) else {
         return Ok(());
     };

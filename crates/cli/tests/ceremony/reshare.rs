@@ -388,9 +388,21 @@ fn what_an_abandoned_resharing_left_can_be_destroyed() {
     abandon(0, &[]).fails(3, &["nothing was erased", "--dir"]);
     ready(&desk, &definition, "list.bin", 0, "given-up").ok();
     let dir = ["--dir", "m0/given-up/key"];
+    // As `epoch seat` leaves it: by this a validator consents to a turn.
+    let (share, word) = (
+        "m0/given-up/key/share.json",
+        "m0/given-up/key/share.json.seat",
+    );
+    let sign = || desk.write(word, &[b'7'; 64], 0o644);
+    sign();
+    abandon(0, &dir).fails(3, &["nothing was erased", word]);
+    abandon(0, &[&dir[..], &["--finished"]].concat()).fails(3, &[word]);
+    std::fs::remove_file(desk.path(word)).unwrap();
     for _ in 0..2 {
         let shown = abandon(0, &dir).json();
-        assert_eq!(shown["share_keystore"], "m0/given-up/key/share.json");
+        assert_eq!(shown["share_keystore"], share);
+        sign();
+        assert!(quorate_files::seat::read(&desk.path(share)).is_empty());
     }
     abandon(1, &["--dir", "m1/given-up/key"]).fails(3, &["nothing was erased", "leaves --dir out"]);
     assert_eq!(abandon(1, &[]).json()["share_keystore"], Value::Null);

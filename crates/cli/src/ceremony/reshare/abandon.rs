@@ -2,18 +2,19 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{anyhow, ensure};
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, tell};
 use quorate_dkg::Ceremony;
-use quorate_files::keystore;
+use quorate_files::{keystore, seat};
+use quorate_node::started;
 use serde::Serialize;
 
 use super::ready;
 use super::replay::begin;
 use crate::args::AbandonArgs;
-use crate::ceremony::{define, erase};
+use crate::ceremony::define;
 
 #[derive(Serialize)]
 struct Shown {
@@ -80,7 +81,7 @@ fn share(args: &AbandonArgs, dir: &Path, ceremony: &Ceremony) -> anyhow::Result<
         "nothing was erased: {} is of another ceremony",
         dir.display()
     );
-    erase::require_unused(&directory.share()).context("nothing was erased")?;
+    require_no_seat(&directory.share())?;
     // This command takes the share first. Only `ceremony erase` leaves it without the encryption key, and that has seen the certificate.
     let is_finished =
         directory.transcript().exists() || keystore::is_erased(&args.encryption_keystore);
@@ -91,6 +92,22 @@ fn share(args: &AbandonArgs, dir: &Path, ceremony: &Ceremony) -> anyhow::Result<
         directory.share().display()
     );
     Ok(directory.share())
+}
+
+/// Requires that no chain has gone over to a share, or may still do so.
+fn require_no_seat(share: &Path) -> anyhow::Result<()> {
+    let shown = share.display();
+    ensure!(
+        started::needed(share).is_none(),
+        "nothing was erased: a validator sits with {shown}, so this resharing cannot be given up any more"
+    );
+    ensure!(
+        !seat::is_taken(share),
+        "nothing was erased: this member has signed `epoch seat`, and a chain that goes over to erased shares stops for good. Under \
+         rules 1 that cannot be taken back. Under later ones, all who signed delete their word, here {shown}.seat, and wait until \
+         `quorate epoch status` shows the old epoch and no consent, which lasts 10,000 heights"
+    );
+    Ok(())
 }
 
 /// Requires that an encryption key has given no share in another resharing alone, which would stay.
