@@ -113,11 +113,31 @@ fn what_a_shard_does_not_know_may_have_happened() {
         |shard, epoch, status| Standing::of((ShardId(shard), Epoch(epoch)), status, &transaction);
     let held = Some(&AtomicStatus::Held);
     for (standing, text, may_be_forgotten, has_part) in [
-        (standing(3, 1, None), "unknown, as shard 3", false, true),
-        (standing(1, 3, None), "may have committed", true, true),
+        (
+            standing(3, 1, None),
+            "unknown, as shard 3 proves",
+            false,
+            true,
+        ),
+        (
+            standing(1, 3, None),
+            "unknown: it may have committed",
+            true,
+            true,
+        ),
         (standing(1, 3, held), "held, as shard 1", false, true),
-        (standing(2, 1, None), "shard 2 has no part", false, false),
-        (standing(2, 3, None), "shard 2 has no part", true, false),
+        (
+            standing(2, 1, None),
+            "unknown: shard 2 has no part",
+            false,
+            false,
+        ),
+        (
+            standing(2, 3, None),
+            "unknown: shard 2 has no part",
+            true,
+            false,
+        ),
     ] {
         let json = serde_json::to_value(&standing).unwrap();
         assert_eq!(json["may_be_forgotten"], may_be_forgotten, "{json}");
