@@ -376,7 +376,10 @@ impl Process {
         }
         let mut payload = Vec::new();
         let takes_payload = !self.disk_full && !self.validator.finality().is_far_behind();
-        if matches!(job, Job::Propose(_)) && !self.pool.is_empty() && takes_payload {
+        if matches!(job, Job::Propose { carries: true, .. })
+            && !self.pool.is_empty()
+            && takes_payload
+        {
             payload = self.pool.take().transactions;
             self.building.clone_from(&payload);
             if self.pool.is_empty() {
@@ -402,7 +405,7 @@ impl Process {
         let setup = Arc::clone(&hub.setup);
         let cryptography = setup.cryptography(self.me);
         let input = match job {
-            Job::Propose(mut proposal) => {
+            Job::Propose { mut proposal, .. } => {
                 if hub.makes(DriverFault::ParentsUnchecked)
                     && self.liar.is_some()
                     && !hub.mix.real_cryptography

@@ -10,8 +10,13 @@ use crate::verdict::{Candidate, CandidateVerdict, CoinVerdict};
 /// One piece of cryptography. All jobs but [`Job::Propose`], which needs a payload, run with [`Job::run`].
 #[derive(Clone, Debug)]
 pub enum Job {
-    /// Build and sign an own block, with what the pool holds as payload; answered by [`Input::Built`].
-    Propose(Proposal),
+    /// Build and sign an own block; answered by [`Input::Built`].
+    Propose {
+        /// Its round and parents.
+        proposal: Proposal,
+        /// Whether it takes what the pool holds. It does not where that could overtake what earlier own blocks carry.
+        carries: bool,
+    },
     /// Combine the shares of a coin; answered by [`Input::Coin`].
     Coin {
         /// The round.
@@ -119,7 +124,7 @@ impl Job {
     #[must_use]
     pub fn run(self, cryptography: &dyn Cryptography) -> Option<Input> {
         match self {
-            Self::Propose(_) => None,
+            Self::Propose { .. } => None,
             Self::Coin { round, shares } => {
                 let verdict = cryptography.combine_coin(round, &shares);
                 Some(Input::Coin { round, verdict })

@@ -6,6 +6,9 @@ use quorate_types::{Commit, PagedMap, PagedSet, Round, ValidatorIndex};
 
 use crate::step::Effect;
 
+/// After so many own rounds in which no own block was output, the next ones may come too late as well.
+const UNHEARD_ROUNDS: u64 = 8;
+
 /// The own blocks of which no commit has told. Each transaction in them is given back at most once, and never while a later own
 /// block carries it: it would be ordered twice.
 #[derive(Debug, Default)]
@@ -17,6 +20,8 @@ pub(crate) struct OwnBlocks {
     lost: Vec<VerifiedBlock>,
     /// Own blocks up to this round may have been forgotten, and carry again what older ones of the log carried.
     doubtful: Round,
+    /// The round of the newest one when a commit last told of any.
+    heard: Round,
 }
 
 /// An own block that was not output yet.
@@ -28,6 +33,14 @@ struct OwnBlock {
 }
 
 impl OwnBlocks {
+    /// None yet, in a term that begins above this round.
+    pub(crate) fn above(start: Round) -> Self {
+        Self {
+            heard: start,
+            ..Self::default()
+        }
+    }
+
     /// One of the log.
     pub(crate) fn recovered(&mut self, block: &VerifiedBlock) {
         self.logged.push(block.clone());
@@ -69,8 +82,24 @@ impl OwnBlocks {
     pub(crate) fn output(&mut self, commit: &Commit, me: ValidatorIndex) {
         let own = commit.blocks.iter().filter(|block| block.author() == me);
         for block in own {
+            if let Some((newest, _)) = self.waiting.last_key_value() {
+                self.heard = *newest;
+            }
             self.waiting.remove(&block.round());
         }
+    }
+
+    /// Whether the block of `round` may carry transactions. Of the blocks with which a validator catches up, the older ones are never
+    /// output and the newer ones are: what followed in a lane would be ordered first, and rejected. So while none is output, one carries
+    /// at a time.
+    pub(crate) fn may_carry(&self, round: Round) -> bool {
+        let mut open = self
+            .waiting
+            .values()
+            .map(|own| &own.block)
+            .chain(&self.lost);
+        round <= self.heard.forward(UNHEARD_ROUNDS)
+            || open.all(|block| block.transaction_count() == 0)
     }
 
     /// No commit will tell of blocks below this round any more.
@@ -110,14 +139,15 @@ impl OwnBlocks {
         })
     }
 
-    /// Gives back all that was not output: nothing more will be. The newest come first, as each lot goes in front of what waits.
+    /// Gives back all that was not output: nothing more will be. The oldest come first.
     pub(crate) fn reclaim_all(&mut self, out: &mut Vec<Effect>) {
         self.reclaim_logged(out);
-        let mut carried = PagedSet::new();
+        let (mut carried, first) = (PagedSet::new(), out.len());
         while let Some((_, own)) = self.waiting.pop_last() {
             out.push(reclaim(&own.block, &carried));
             carried.extend(payload(&own.block));
         }
+        out[first..].reverse();
     }
 }
 
@@ -220,7 +250,7 @@ mod tests {
         own.built(&maker.block(7, &["c"]));
         let mut out = Vec::new();
         own.reclaim_all(&mut out);
-        assert_eq!(given_back(&out), [b"c", b"b", b"a"]);
+        assert_eq!(given_back(&out), [b"a", b"b", b"c"]);
         own.reclaim_all(&mut out);
         assert_eq!(out.len(), 3);
     }

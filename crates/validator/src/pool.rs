@@ -46,6 +46,8 @@ pub struct Pool {
     bytes: usize,
     /// How many of the first in the queue were put back.
     restored: usize,
+    /// How many of those since a block last took any.
+    just_restored: usize,
 }
 
 /// What a block takes from the pool.
@@ -68,6 +70,7 @@ impl Pool {
             queue: VecDeque::new(),
             bytes: 0,
             restored: 0,
+            just_restored: 0,
         }
     }
 
@@ -112,17 +115,22 @@ impl Pool {
         results
     }
 
-    /// Puts transactions back in front: they were proposed in a block that will never be output. They may pass the
-    /// limits, since they were admitted once.
+    /// Puts transactions back in front: they were proposed in a block that will never be output. Blocks are given up oldest first, so
+    /// they go behind what was put back since the last [`Self::take`]. They may pass the limits, since they were admitted once.
     pub fn restore(
         &mut self,
         now: Timestamp,
         transactions: impl DoubleEndedIterator<Item = Bytes>,
     ) {
+        let older: Vec<_> = self.queue.drain(..self.just_restored).collect();
         for transaction in transactions.rev() {
             self.bytes += transaction.len();
             self.queue.push_front((now, transaction));
             self.restored += 1;
+            self.just_restored += 1;
+        }
+        for waiting in older.into_iter().rev() {
+            self.queue.push_front(waiting);
         }
     }
 
@@ -140,6 +148,7 @@ impl Pool {
     pub fn take(&mut self) -> Taken {
         let bytes_max = self.limits.block_bytes_max.min(PAYLOAD_BYTES_MAX as usize);
         let mut taken = Taken::default();
+        self.just_restored = 0;
         let (mut bytes, mut has_duty) = (0, false);
         let (mut later, mut later_restored) = (Vec::new(), 0);
         while let Some((arrived, transaction)) = self.queue.front() {
@@ -172,7 +181,7 @@ impl Pool {
 
     /// Takes everything.
     pub fn drain(&mut self) -> Vec<Bytes> {
-        (self.bytes, self.restored) = (0, 0);
+        (self.bytes, self.restored, self.just_restored) = (0, 0, 0);
         let queue = std::mem::take(&mut self.queue).into_iter();
         queue.map(|(_, transaction)| transaction).collect()
     }
@@ -228,6 +237,20 @@ mod tests {
         pool.push(Timestamp(3), vec![3].into()).unwrap();
         pool.restore_behind(Timestamp(3), Vec::new());
         assert!(!pool.take().restored);
+    }
+
+    #[test]
+    fn what_blocks_give_back_leaves_in_the_order_in_which_it_came() {
+        let lot = |bytes: &'static [u8]| bytes.chunks(1).map(Bytes::from_static);
+        let mut pool = Pool::new(limits(9, 9, 3));
+        pool.push(Timestamp(1), vec![5].into()).unwrap();
+        pool.restore(Timestamp(2), lot(&[1, 2]));
+        pool.restore(Timestamp(3), lot(&[3, 4]));
+        assert_eq!(pool.take().transactions.concat(), [1, 2, 3]);
+        pool.restore(Timestamp(4), lot(&[1, 2, 3]));
+        assert_eq!(pool.drain().concat(), [1, 2, 3, 4, 5]);
+        pool.restore(Timestamp(5), lot(&[6]));
+        assert_eq!(pool.drain().concat(), [6]);
     }
 
     #[test]

@@ -116,7 +116,7 @@ impl Validator {
             told_lost: resume.lost,
             logged: Round(0),
             votes: PagedMap::new(),
-            own_blocks: OwnBlocks::default(),
+            own_blocks: OwnBlocks::above(committee.start().round),
             post: Post::default(),
             last_built: Timestamp(0),
             held: true,
@@ -503,7 +503,8 @@ impl Validator {
                     out.push(Effect::Persist { record, then });
                 }
                 quorate_consensus::Effect::Propose(proposal) => {
-                    out.push(Effect::Compute(Job::Propose(proposal)));
+                    let carries = self.own_blocks.may_carry(proposal.round);
+                    out.push(Effect::Compute(Job::Propose { proposal, carries }));
                 }
                 quorate_consensus::Effect::Fetch { peer, blocks } => {
                     out.push(Effect::Fetch { peer, blocks })

@@ -7,6 +7,8 @@ mod idle;
 mod late;
 #[path = "committee/lost.rs"]
 mod lost;
+#[path = "committee/paused.rs"]
+mod paused;
 #[path = "committee/randomness.rs"]
 mod randomness;
 #[path = "committee/shares.rs"]
@@ -27,7 +29,7 @@ use quorate_types::{
 };
 use quorate_validator::{
     BlsCryptography, CHECKPOINT_HEIGHTS, Cryptography, Effect, Greeting, Input, Job, KeyError,
-    Logged, Record, Resume, Validator,
+    Logged, Pool, Record, Resume, Validator,
 };
 use rand::SeedableRng;
 
@@ -121,6 +123,10 @@ struct Seat {
     checkpoint: Option<Checkpoint>,
     /// The last height whose commit carries anything.
     carried: Height,
+    /// What its blocks take, where they do not make it up.
+    pool: Option<Pool>,
+    /// What commits have output of its own blocks.
+    ordered: Vec<Bytes>,
     /// Signatures of the rounds of randomness, from the first on.
     random: Vec<Signature>,
 }
@@ -208,7 +214,7 @@ impl Net<'_> {
                         self.queue.push_back((to, Input::Share { from, share }));
                     }
                 }
-                Effect::Compute(Job::Propose(proposal)) => {
+                Effect::Compute(Job::Propose { proposal, carries }) => {
                     let mut payload = vec![Bytes::from(format!("{at} at {}", proposal.round))];
                     let mut time_ms = self.now;
                     if let Some(waiting) = &mut self.idle {
@@ -217,6 +223,12 @@ impl Net<'_> {
                             self.queue.push_back((at, Input::PayloadWaiting(false)));
                         } else {
                             payload.clear();
+                        }
+                    }
+                    if let Some(pool) = &mut self.members[at].pool {
+                        payload.clear();
+                        if carries {
+                            payload = pool.take().transactions;
                         }
                     }
                     let liar = self.liar.as_ref().filter(|(liar, _)| *liar == at);
@@ -237,6 +249,10 @@ impl Net<'_> {
                     {
                         self.members[at].carried = header.height;
                     }
+                    let blocks = commit.blocks.iter();
+                    let own = blocks.filter(|block| block.author().position() == at);
+                    let own = own.flat_map(|block| block.payload().map(Bytes::copy_from_slice));
+                    self.members[at].ordered.extend(own);
                     self.members[at].head = header.clone();
                     self.members[at]
                         .headers
@@ -287,7 +303,11 @@ impl Net<'_> {
                     let known = RandomRound(mine.len() as u64);
                     self.queue.push_back((at, Input::RandomFetched(known)));
                 }
-                Effect::Reclaim { .. } => {}
+                Effect::Reclaim { transactions, .. } => {
+                    if let Some(pool) = &mut self.members[at].pool {
+                        pool.restore(Timestamp(self.now), transactions.into_iter());
+                    }
+                }
                 Effect::Amnesia { .. } => {}
                 Effect::Evidence(evidence, _) => {
                     assert!(self.liar.is_some(), "nobody lies: {evidence:?}");
@@ -508,6 +528,8 @@ fn net_paced<'a>(
             headers: BTreeMap::new(),
             checkpoint: None,
             carried: Height(0),
+            pool: None,
+            ordered: Vec::new(),
             random: Vec::new(),
         });
     }
@@ -564,7 +586,7 @@ fn the_first_proposal_waits_for_greetings() {
     let from = ValidatorIndex(3);
     validator.step(Timestamp(1), Input::Greeting { from, greeting }, &mut out);
     assert!(
-        matches!(out[..], [Effect::Compute(Job::Propose(_))]),
+        matches!(out[..], [Effect::Compute(Job::Propose { .. })]),
         "{out:?}"
     );
     drop(keys);

@@ -299,7 +299,7 @@ impl Driven {
             return;
         };
         let keys = &CRYPTOGRAPHY[ME.position()];
-        let input = if let Job::Propose(proposal) = &job {
+        let input = if let Job::Propose { proposal, .. } = &job {
             let time = self.now.0 / 1000;
             let block = keys.propose(proposal, time, &[]);
             Input::Built(block.expect("the engine proposes what is valid"))

@@ -7,7 +7,9 @@ use super::*;
 
 fn proposal(out: &[Effect]) -> Option<(Round, Vec<BlockRef>)> {
     out.iter().find_map(|effect| match effect {
-        Effect::Compute(Job::Propose(next)) => Some((next.round, next.parents.clone())),
+        Effect::Compute(Job::Propose { proposal: next, .. }) => {
+            Some((next.round, next.parents.clone()))
+        }
         _ => None,
     })
 }

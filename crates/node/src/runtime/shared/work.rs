@@ -16,11 +16,11 @@ use crate::time::unix_millis;
 
 impl Shared {
     pub(super) fn compute(self: &Arc<Self>, job: Job) {
-        if let Job::Propose(proposal) = &job {
+        if let Job::Propose { proposal, carries } = &job {
             // Everybody waits for the next block: it is made at once, and not when a thread has time.
             self.building.store(true, Ordering::Relaxed);
             journey::block_before(Step::Wanted, proposal.round, self.me.0.into(), 0);
-            self.propose(proposal);
+            self.propose(proposal, *carries);
             return;
         }
         let shared = Arc::clone(self);
@@ -83,8 +83,8 @@ impl Shared {
         finality.is_far_behind()
     }
 
-    /// Builds an own block with what the pool holds.
-    fn propose(self: &Arc<Self>, proposal: &Proposal) {
+    /// Builds an own block, with what the pool holds if it `carries`.
+    fn propose(self: &Arc<Self>, proposal: &Proposal, carries: bool) {
         let round = proposal.round;
         let me = self.me.0.into();
         journey::block_before(Step::Begun, round, me, 0);
@@ -93,7 +93,7 @@ impl Shared {
                 .pool
                 .lock()
                 .expect("no thread panics while it holds the pool");
-            let taken = if self.room.is_short() || self.is_far_behind() {
+            let taken = if !carries || self.room.is_short() || self.is_far_behind() {
                 quorate_validator::Taken::default()
             } else {
                 pool.take()

@@ -196,9 +196,7 @@ impl Replay {
             Effect::Reclaim { transactions, .. } => Some(transactions),
             _ => None,
         });
-        let mut reclaimed: Vec<Vec<Bytes>> = reclaimed.collect();
-        reclaimed.reverse();
-        self.void.extend(reclaimed.into_iter().flatten());
+        self.void.extend(reclaimed.flatten());
         self.void
     }
 }
