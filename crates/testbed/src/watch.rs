@@ -99,10 +99,12 @@ impl Progress {
 
     /// Shows where the validators are.
     pub(crate) async fn show(&mut self, elapsed: Duration) {
+        // Those who answer do so at once, however long another one is waited for.
+        let at = Instant::now();
         let scrapes = scrape_all(&self.scraper, &self.members).await;
         let before = self.last.as_ref().map_or(0.0, |last| last.transactions);
         let seen = Seen {
-            at: Instant::now(),
+            at,
             // Between two terms nobody may answer.
             transactions: most(&scrapes, TRANSACTIONS).max(before),
             latency: scrapes.iter().fold(Histogram::default(), |merged, scrape| {
