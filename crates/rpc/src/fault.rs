@@ -350,7 +350,7 @@ impl Fault {
     /// The chain makes no public randomness.
     #[must_use]
     pub fn no_randomness() -> Self {
-        let message = "this chain has no rounds of randomness";
+        let message = "this chain has no rounds of randomness: only one whose genesis has `rounds` makes them, and in a network only the beacon";
         Self::new(Code::FailedPrecondition, ErrorReason::NoRandomness, message)
     }
 

@@ -8,9 +8,9 @@ use anyhow::{Context, anyhow, bail};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::{Asking, NotVoid, remind};
-use quorate_console::output;
 use quorate_console::time::time_of;
 use quorate_console::trust::{GIVEN, Trust};
+use quorate_console::{output, tell};
 use quorate_files::{genesis_file, text};
 use quorate_light::TrustedBeacon;
 use quorate_types::{
@@ -220,6 +220,14 @@ async fn verify(
         };
         Failure::new(Kind::Unverified, error)
     })?;
+    let key_used =
+        ShownCertificate::new(&certificate, word.as_ref(), &trust.group_key).group_public_key;
+    if !shown.group_public_key.eq_ignore_ascii_case(&key_used) {
+        let name = file.display();
+        tell!(
+            "warning: `group_public_key` in {name} is not the key that signed: that is {key_used}"
+        );
+    }
     let whose = trust.whose_key(word.is_some());
     let mut not_void = None;
     if let Some(asking) = asking {

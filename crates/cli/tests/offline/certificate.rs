@@ -55,7 +55,15 @@ fn every_tampered_field_is_noticed() {
             key,
         ])
     };
-    assert_eq!(check(&good, &key(&good)).code, Some(0));
+    let ran = check(&good, &key(&good));
+    assert_eq!((ran.code, &ran.err[..]), (Some(0), ""));
+    // The verdict does not rest on the key that the file states.
+    let mut changed = good.clone();
+    changed["group_public_key"] = flipped(&key(&good)).into();
+    let ran = check(&changed, &key(&good));
+    assert_eq!(ran.code, Some(0));
+    let warning = format!("is not the key that signed: that is {}", key(&good));
+    assert!(ran.err.contains(&warning), "{}", ran.err);
     let header = good["header"].as_object().unwrap();
     for field in header.keys() {
         let mut changed = good.clone();

@@ -271,7 +271,7 @@ fn judge(committee: &Committee, peer: &Peer, met: &Met, newest: Newest) -> Findi
             if committee.index_of(&peer.identity).is_none() =>
         {
             let says = format!(
-                "does not sit in epoch {}, and is not reached at {address}: if it has left for good, take it out of `peers`",
+                "does not sit in epoch {}, and is not reached at {address}: if it is to sit, it must run by then; if it has left for good, take it out of `peers`",
                 committee.epoch()
             );
             Finding::warn(about, says)

@@ -108,7 +108,7 @@ impl Change {
             return match self.drawn {
                 true => "this shard has heard of no draw by the beacon since this committee began"
                     .into(),
-                false => "nobody names one".into(),
+                false => "nobody has said who sits next with `quorate epoch next`".into(),
             };
         };
         let mut text = format!("epoch {}: {story}", self.next_epoch);
