@@ -272,4 +272,14 @@ async fn an_equal_payment_at_a_validator_that_has_just_started_is_another_one() 
         (&paid["sequence"], &paid["status"]),
         (&1.into(), &"certified".into())
     );
+
+    // A number that the payer has counted waits for a validator that knows of neither payment.
+    (0..3).for_each(|index| committee.kill(index));
+    committee.run(3);
+    committee.reach(&[3], 0).await;
+    let counted = ["--sequence", "2", "--endpoint", &committee.public(3)];
+    let paying = telling(&[&what[..], &keys, &counted].concat(), "has caught up");
+    (0..3).for_each(|index| committee.run(index));
+    let paid = json(&paying.wait_with_output().unwrap().stdout);
+    assert_eq!(paid["status"], "certified", "{paid}");
 }

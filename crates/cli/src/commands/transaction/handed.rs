@@ -29,6 +29,10 @@ const WAIT: Duration = Duration::from_secs(30);
 const PATIENCE: Duration = Duration::from_secs(3);
 /// Pause before a validator is asked again, after the line to it broke.
 const PAUSE: Duration = Duration::from_millis(500);
+/// How long a validator in step may lack the transaction before this one, which went to another validator or is on its way.
+const MOMENT: Duration = Duration::from_secs(2);
+/// Pause before it is offered the same number again.
+const EARLY_PAUSE: Duration = Duration::from_millis(100);
 
 /// What an account's owner has signed, with its place in the account's sequences: it happens there once at most.
 pub(crate) struct Signed {
@@ -82,29 +86,8 @@ pub(crate) struct Handed<'a> {
 impl Handed<'_> {
     /// Hands it in, and waits as far as is wanted: what became of it by then.
     pub(super) async fn outcome(&self) -> Result<Option<TransactionOutcome>, Failure> {
-        let wait = match self.signing.wait {
-            Wait::Accepted => WaitFor::Accepted,
-            Wait::Committed => WaitFor::Committed,
-            Wait::Certified => WaitFor::Certified,
-        };
-        let mut service = self.client.submit();
-        let mut answer = pin!(service.submit_transaction(within(self.request(wait), WAIT)));
-        let answer = match timeout(PATIENCE, &mut answer).await {
-            Ok(answer) => answer,
-            Err(_) => {
-                let awaited = match self.signing.wait {
-                    Wait::Accepted => "an answer about",
-                    Wait::Committed => "the execution of",
-                    Wait::Certified => "the certificate of",
-                };
-                let Signed { id, sequence, .. } = self.signed;
-                tell!("waiting for {awaited} transaction {id}, sequence {sequence}...");
-                answer.await
-            }
-        };
-        let status = match answer {
-            Ok(answer) => {
-                let outcome = answer.into_inner().outcome;
+        let status = match self.offer().await {
+            Ok(outcome) => {
                 if self.is_enough(outcome.as_ref()) {
                     return Ok(outcome);
                 }
@@ -123,6 +106,51 @@ impl Handed<'_> {
             return Ok(outcome);
         }
         Err(self.in_doubt(self.client.refused(&status)))
+    }
+
+    /// The validator's last answer. A number that the user has counted may be right and come too early, so it is offered again for a
+    /// moment, and while the validator catches up.
+    async fn offer(&self) -> Result<Option<TransactionOutcome>, Status> {
+        let mut answer = self.answer().await;
+        let start = Instant::now();
+        let (mut end, mut is_told) = (start + MOMENT, false);
+        while self.signing.sequence.is_some()
+            && answer.as_ref().err().and_then(rejection_of) == Some(RejectCode::BadSequence)
+            && Instant::now() < end
+        {
+            if self.client.info().await.is_ok_and(|info| info.catching_up) {
+                end = (Instant::now() + MOMENT).min(start + WAIT);
+                if start.elapsed() > PATIENCE && !std::mem::replace(&mut is_told, true) {
+                    let (endpoint, sequence) = (self.client.endpoint(), self.signed.sequence);
+                    tell!(
+                        "number {sequence} is offered until {endpoint} has caught up with the chain..."
+                    );
+                }
+            }
+            sleep(EARLY_PAUSE).await;
+            answer = self.answer().await;
+        }
+        answer
+    }
+
+    /// Hands it in once.
+    async fn answer(&self) -> Result<Option<TransactionOutcome>, Status> {
+        let (wait, awaited) = match self.signing.wait {
+            Wait::Accepted => (WaitFor::Accepted, "an answer about"),
+            Wait::Committed => (WaitFor::Committed, "the execution of"),
+            Wait::Certified => (WaitFor::Certified, "the certificate of"),
+        };
+        let mut service = self.client.submit();
+        let mut answer = pin!(service.submit_transaction(within(self.request(wait), WAIT)));
+        let answer = match timeout(PATIENCE, &mut answer).await {
+            Ok(answer) => answer,
+            Err(_) => {
+                let Signed { id, sequence, .. } = self.signed;
+                tell!("waiting for {awaited} transaction {id}, sequence {sequence}...");
+                answer.await
+            }
+        };
+        Ok(answer?.into_inner().outcome)
     }
 
     fn request(&self, wait: WaitFor) -> SubmitTransactionRequest {
@@ -197,7 +225,7 @@ impl Handed<'_> {
         if self.signing.sequence.is_some() {
             return refused.context(format!(
                 "number {sequence} of lane {lane} is not the account's next one. If it is lower, a transaction with that number was \
-                 executed: nothing was paid again. `quorate account show {account}` has the next number"
+                 executed: nothing was paid again. If it is higher, this validator lacks one before it. `quorate account show {account}` has the next number"
             ));
         }
         // The number is right by the certified state, so the lane is ahead of it.

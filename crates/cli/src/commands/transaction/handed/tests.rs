@@ -1,6 +1,7 @@
 //! Against a validator that takes a transaction, and a line that brings no answer.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Parser;
 use quorate_console::transaction::sign;
@@ -31,9 +32,12 @@ enum Ends {
     Priced,
     /// It says that all is done, and has no certificate.
     Hasty,
+    /// The first time it lacks the transaction before.
+    Behind,
 }
 
-struct Fake(Ends);
+/// With whether it has been asked.
+struct Fake(Ends, AtomicBool);
 
 #[tonic::async_trait]
 impl SubmitService for Fake {
@@ -45,7 +49,10 @@ impl SubmitService for Fake {
         Err(match self.0 {
             Ends::Waiting => Fault::wait_timeout(&signed.unwrap().id()).into(),
             Ends::Broken => Status::unknown("transport error"),
-            Ends::Hasty => {
+            Ends::Behind if !self.1.swap(true, Ordering::Relaxed) => {
+                Fault::rejected(RejectCode::BadSequence).into()
+            }
+            Ends::Hasty | Ends::Behind => {
                 return Ok(Response::new(SubmitTransactionResponse {
                     outcome: Some(TransactionOutcome::default()),
                     ..SubmitTransactionResponse::default()
@@ -86,7 +93,7 @@ async fn with_handed<T>(
 ) -> (T, String) {
     let incoming = TcpIncoming::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))).unwrap();
     let endpoint = format!("http://{}", incoming.local_addr().unwrap());
-    let service = SubmitServiceServer::new(Fake(ends));
+    let service = SubmitServiceServer::new(Fake(ends, AtomicBool::new(false)));
     tokio::spawn(
         Server::builder()
             .add_service(service)
@@ -99,8 +106,8 @@ async fn with_handed<T>(
         "--from-key",
         "x",
         "--wait",
-        wait,
     ];
+    let line = line.into_iter().chain(wait.split(' '));
     let Command::Tx(TransactionCommand::CreateAccount { signing, .. }) =
         Cli::parse_from(line).command
     else {
@@ -183,6 +190,15 @@ async fn a_receipt_that_a_liar_can_bring_about_leaves_a_payment_in_doubt() {
 async fn a_broken_line_is_no_answer() {
     let (outcome, _) = hand_in(Ends::Broken, "accepted").await;
     assert!(outcome.unwrap().is_none(), "the validator has it");
+}
+
+#[tokio::test]
+async fn only_a_number_that_was_counted_is_offered_again() {
+    let (outcome, _) = hand_in(Ends::Behind, "committed --sequence 7").await;
+    assert!(outcome.unwrap().is_some());
+    let (outcome, _) = hand_in(Ends::Behind, "committed").await;
+    let failure = outcome.expect_err("the number was read there");
+    assert!(failure.to_string().contains("still pending"), "{failure}");
 }
 
 #[tokio::test]
