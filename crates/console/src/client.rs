@@ -260,7 +260,7 @@ impl Client {
                 "; is the validator still running, and is this the right port? {LISTENERS}. Behind TLS its address begins with https://"
             ),
             (Some(ErrorReason::UnknownCall), _) | (None, Code::Unimplemented) => &format!(
-                "; is this the right listener, of a validator of the right chain? {LISTENERS}"
+                "; is this the right listener, of a validator of the right chain, and is its program as new as this one? {LISTENERS}"
             ),
             _ => "",
         };

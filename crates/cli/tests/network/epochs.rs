@@ -121,26 +121,36 @@ fn look_at_next_shares(committee: &Committee) {
 /// `epoch seat` signs nothing for a validator that could not go on.
 fn sign_in_vain(committee: &Committee, newcomer: &Peer) {
     let share = "validator-0/next/key/share.json";
-    let refuses_to = |out: &str, reason: &str, spoil: &dyn Fn(&mut Config)| {
+    let refuses_to = |epoch: &str, out: &str, reason: &str, spoil: &dyn Fn(&mut Config)| {
         let mut config = Config::read(&committee.config(0)).unwrap();
         spoil(&mut config);
         std::fs::write(committee.path("spoilt.toml"), config.to_toml()).unwrap();
-        let refused = quorate(&["epoch", "seat", "--epoch", "1", "--transcript", "next.bin"])
-            .args(["--genesis", "genesis.json", "--config", "spoilt.toml"])
-            .args(["--share-keystore", share, "--out", out])
-            .args(["--passphrase-file", "passphrase"])
-            .current_dir(committee.path(""))
-            .output()
-            .unwrap();
+        let refused = quorate(&[
+            "epoch",
+            "seat",
+            "--epoch",
+            epoch,
+            "--transcript",
+            "next.bin",
+        ])
+        .args(["--genesis", "genesis.json", "--config", "spoilt.toml"])
+        .args(["--share-keystore", share, "--out", out])
+        .args(["--passphrase-file", "passphrase"])
+        .current_dir(committee.path(""))
+        .output()
+        .unwrap();
         let story = String::from_utf8_lossy(&refused.stderr);
         assert_eq!(refused.status.code(), Some(3), "{reason}: {story}");
         assert!(story.contains(reason), "{story}");
+        assert_eq!(story.contains("no epoch after 0"), epoch == "2", "{story}");
         assert!(!committee.path("word.json").exists());
         assert!(!quorate_files::seat::is_taken(&committee.path(share)));
     };
-    refuses_to(&format!("./{share}.seat"), "another --out", &|_| {});
+    for epoch in ["1", "2"] {
+        refuses_to(epoch, &format!("./{share}.seat"), "another --out", &|_| {});
+    }
     let refuses =
-        |reason: &str, spoil: &dyn Fn(&mut Config)| refuses_to("word.json", reason, spoil);
+        |reason: &str, spoil: &dyn Fn(&mut Config)| refuses_to("1", "word.json", reason, spoil);
     refuses("next_share_keystore = ", &|config| {
         config.next_share_keystore = None
     });

@@ -49,8 +49,8 @@ impl Knowledge {
         let lacking = lacking.filter(|(known, _)| !knows(known));
         let lacking: Vec<String> = lacking.map(|(_, index)| index.to_string()).collect();
         Err(format!(
-            "of the sitting members {} do not run programs that know rules {rules}, or are not connected, and {} must: upgrade \
-             them first",
+            "sitting members {} do not run programs that know rules {rules}, or are not connected, and a turn to these rules takes \
+             {} who do: upgrade them first",
             lacking.join(", "),
             self.quorum
         ))

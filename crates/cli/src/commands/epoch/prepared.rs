@@ -45,6 +45,14 @@ pub(super) fn require(
         "its validator is in epoch {} already: --epoch is one more than what `quorate epoch status` shows",
         known.epoch()
     );
+    if known.index_of(&own).is_some() && known.epoch().0 + 1 < next.epoch.0 {
+        tell!(
+            "warning: this validator knows of no epoch after {}. Unless `quorate epoch status` shows epoch {}, hand this word to \
+             nobody, and sign again with the right --epoch",
+            known.epoch(),
+            next.epoch.0 - 1
+        );
+    }
     ensure!(
         !started::is_released(share),
         "{} has served in an earlier committee: name the share and the transcript of the last ceremony",
