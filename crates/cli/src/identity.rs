@@ -15,7 +15,7 @@ pub(crate) struct Identity {
     pub(crate) secret: IdentitySecret,
     pub(crate) keystore: PathBuf,
     pub(crate) passphrase: Passphrase,
-    /// None if it came from a descriptor, the environment or systemd.
+    /// None if it came from a descriptor, from systemd, or by the environment from another file than that beside the key store.
     pub(crate) passphrase_file: Option<PathBuf>,
     pub(crate) made: Made,
 }
@@ -54,6 +54,7 @@ impl Identity {
                 made.made_passphrase = Some(shown(&beside));
                 (Passphrase::create(&beside, &mut rng)?, Some(beside))
             }
+            found if passphrase.is_left_to(&beside) => (found?, Some(beside)),
             found => (found?, passphrase.file().map(Path::to_owned)),
         };
         let secret = if is_new {

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use quorate_files::keystore::{KeystoreError, Passphrase, SCRYPT_LOG2_DEFAULT, ScryptCost};
+use quorate_files::keystore::{
+    KeystoreError, PASSPHRASE_FILE_VARIABLE, Passphrase, SCRYPT_LOG2_DEFAULT, ScryptCost,
+};
 
 /// A passphrase's file beside the key stores that it opens, as `ceremony enrol` makes it.
 pub(crate) const PASSPHRASE: &str = "passphrase";
@@ -36,6 +38,14 @@ impl PassphraseArgs {
     /// The file that the command line names.
     pub(crate) fn file(&self) -> Option<&Path> {
         self.passphrase_file.as_deref()
+    }
+
+    /// Whether the environment names this file, and the command line nothing.
+    pub(crate) fn is_left_to(&self, file: &Path) -> bool {
+        let named = std::env::var_os(PASSPHRASE_FILE_VARIABLE);
+        let named = named.and_then(|named| Path::new(&named).canonicalize().ok());
+        (self.passphrase_file.is_none() && self.passphrase_fd.is_none())
+            && named.is_some_and(|named| file.canonicalize().is_ok_and(|file| file == named))
     }
 
     /// As [`Self::open`]; where nothing names one, that of the file `passphrase` beside a key store.

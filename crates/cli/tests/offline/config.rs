@@ -56,6 +56,24 @@ fn a_newcomer_gets_an_identity_and_a_configuration() {
     };
     assert_eq!(written["identity"], own.identity.to_hex());
 
+    // The file beside the identity is written down, also where only this shell's environment names it.
+    std::fs::remove_file(desk.path(out)).unwrap();
+    let line = [
+        "config",
+        "join",
+        "--address",
+        "127.0.0.1:7142",
+        "--genesis",
+        genesis,
+        "--out",
+        out,
+    ];
+    let variable = [("QUORATE_PASSPHRASE_FILE", "eve/passphrase")];
+    let ran = desk.run_in(&variable, &[&line[..], &enrol].concat());
+    assert_eq!(ran.code, Some(0), "{}", ran.err);
+    let again = Config::read(&desk.path(out)).unwrap();
+    assert_eq!(again.passphrase_file, config.passphrase_file);
+
     // An identity that is there stays, and is opened as the command line says.
     let bo = desk.identity("bo");
     let again = |more: &[&str]| {
