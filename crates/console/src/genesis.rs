@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, anyhow, ensure};
 use quorate_beacon::{Beacon, CryptoVerifier, Founding};
 use quorate_dkg::{Definition, Purpose};
 use quorate_types::{FirstCommittee, Genesis, Network};
@@ -35,6 +35,13 @@ fn unplanned(name: &str) -> anyhow::Error {
 
 /// Binds shards, and a beacon if there is one, which comes last. The beacon learns which committees the shards begin with.
 pub fn bound(mut shards: Vec<Genesis>, beacon: Option<Genesis>) -> anyhow::Result<Vec<Genesis>> {
+    for genesis in &shards {
+        ensure!(
+            genesis.beacon.is_none(),
+            "\"{}\" is the genesis of a beacon: give it with --beacon",
+            genesis.name
+        );
+    }
     let network = match beacon {
         None => Network::bind(&shards)?,
         Some(mut genesis) => {

@@ -317,6 +317,16 @@ impl Config {
         genesis.is_drawn() && self.shards.iter().all(|it| it.shard != ShardId::BEACON.0)
     }
 
+    /// Whether it hears of its draws through one endpoint alone. A shard whose members all do is stopped while that one is away.
+    #[must_use]
+    pub fn has_one_beacon_endpoint(&self, genesis: &Genesis) -> bool {
+        let beacon = self
+            .shards
+            .iter()
+            .filter(|it| it.shard == ShardId::BEACON.0);
+        genesis.is_drawn() && beacon.flat_map(|it| &it.endpoints).count() == 1
+    }
+
     /// What the file says by now, if this was read from one.
     ///
     /// # Errors

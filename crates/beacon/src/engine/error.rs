@@ -235,7 +235,9 @@ pub enum BeaconError {
         found: u16,
     },
     /// The group key is the beacon's, or one that the shard has already; in a genesis, also another shard's.
-    #[error("the group key of shard {shard} is no fresh one")]
+    #[error(
+        "the group key of shard {shard} is no fresh one: a chain of this network has it already"
+    )]
     KeyUsed {
         /// The shard.
         shard: ShardId,

@@ -39,7 +39,7 @@ pub(crate) struct ShardStatusArgs {
     #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
     pub(crate) genesis: PathBuf,
     /// The public listener of a validator of a shard, as `SHARD=URL`; at least one for each shard, and the others are asked when
-    /// it fails.
+    /// it fails. With `0=URL` the beacon is asked whom it has stopped.
     #[arg(long = "shard", value_name = "SHARD=URL", value_parser = shard_listener, required = true)]
     pub(crate) shards: Vec<(ShardId, String)>,
 }

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use quorate_console::beacon::BeaconState;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::output;
 use quorate_console::shards::{Shards, connect, given_for};
 use quorate_console::trust::unverified;
+use quorate_console::{output, tell};
 use quorate_node::time::unix_millis;
+use quorate_rpc::beacon::v1::GetBeaconResponse;
 use quorate_rpc::crossing::v1::Channel;
 use quorate_types::ShardId;
 use serde::Serialize;
@@ -30,7 +32,7 @@ struct ShownShard {
     certified: Option<Certified>,
     #[serde(skip_serializing_if = "Option::is_none")]
     trouble: Option<String>,
-    /// Another shard takes nothing of it, by the word of the validator that was asked there.
+    /// Other shards take nothing of it, by the word of a validator that was asked there, or at the beacon.
     stopped: bool,
 }
 
@@ -70,7 +72,7 @@ struct Answer {
 
 pub(crate) async fn run(args: ShardStatusArgs, json: bool) -> Result<(), Failure> {
     let shards = Shards::read(&args.genesis)?;
-    let endpoints = shards.endpoints(&args.shards).or_fail(Kind::Usage)?;
+    let (endpoints, beacon) = shards.with_beacon(&args.shards).or_fail(Kind::Usage)?;
     let mut shown = Shown {
         network: shards.network.id().to_hex(),
         shards: Vec::new(),
@@ -101,6 +103,9 @@ pub(crate) async fn run(args: ShardStatusArgs, json: bool) -> Result<(), Failure
         });
     }
     shown.add_channels(&answers);
+    if let Some(told) = ask_beacon(&shards, &beacon).await {
+        shown.add_stops(&told);
+    }
     output::print(json, &shown, Shown::text)?;
     failed.map_or(Ok(()), Err)
 }
@@ -115,6 +120,18 @@ async fn ask(shards: &Shards, shard: ShardId, endpoints: &[String]) -> Result<An
         }
     }
     Err(last.expect("every shard has an endpoint: they were sorted"))
+}
+
+/// What the first validator of the beacon says that answers. Shards that do not reach it have not heard of a stop.
+async fn ask_beacon(shards: &Shards, endpoints: &[String]) -> Option<GetBeaconResponse> {
+    for endpoint in endpoints {
+        let asking = async { BeaconState::ask(&connect(endpoint).await?, &shards.network).await };
+        match asking.await {
+            Ok(state) => return Some(state.told),
+            Err(failure) => tell!("warning: {endpoint}, given for the beacon: {failure}"),
+        }
+    }
+    None
 }
 
 async fn ask_one(shards: &Shards, shard: ShardId, endpoint: &str) -> Result<Answer, Failure> {
@@ -168,6 +185,14 @@ impl Shown {
         for shard in &mut self.shards {
             let mut channels = answers.values().flatten();
             shard.stopped = channels.any(|it| it.stopped && it.shard == shard.shard);
+        }
+    }
+
+    /// Adds whom the beacon has stopped.
+    fn add_stops(&mut self, beacon: &GetBeaconResponse) {
+        for shard in &mut self.shards {
+            let mut told = beacon.shards.iter();
+            shard.stopped |= told.any(|it| it.stopped.is_some() && it.shard == shard.shard);
         }
     }
 
@@ -230,10 +255,12 @@ impl Shown {
 
 #[cfg(test)]
 mod tests {
+    use quorate_rpc::beacon::v1::BeaconShard;
+
     use super::*;
 
     #[test]
-    fn a_shard_is_stopped_by_what_the_others_say() {
+    fn a_shard_is_stopped_by_what_the_others_or_the_beacon_say() {
         let shard = |shard| ShownShard {
             shard,
             certified: None,
@@ -242,7 +269,7 @@ mod tests {
         };
         let mut shown = Shown {
             network: String::new(),
-            shards: vec![shard(1), shard(2)],
+            shards: vec![shard(1), shard(2), shard(3)],
             channels: Vec::new(),
         };
         let of = |shard, stopped| {
@@ -253,10 +280,19 @@ mod tests {
             }]
         };
         shown.add_channels(&[(ShardId(1), of(2, true)), (ShardId(2), of(1, false))].into());
+        let told = [(1, false), (2, false), (3, true)].map(|(shard, is_stopped)| BeaconShard {
+            shard,
+            stopped: is_stopped.then(Default::default),
+            ..BeaconShard::default()
+        });
+        shown.add_stops(&GetBeaconResponse {
+            shards: told.into(),
+            ..GetBeaconResponse::default()
+        });
         let text = shown.text();
         let rows = text.lines().filter(|row| row.contains(STOPPED));
         let rows: Vec<_> = rows.map(|row| row.split_whitespace().nth(1)).collect();
-        assert_eq!(rows, [Some("2")], "{text}");
+        assert_eq!(rows, [Some("2"), Some("3")], "{text}");
     }
 
     #[test]

@@ -336,6 +336,8 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
     std::fs::create_dir(desk.path("bound")).unwrap();
     let bind = ["genesis", "bind", "--json", "--out", "bound"];
     let files = ["shard-1.json", "shard-2.json", "--beacon", "beacon.json"];
+    desk.run(&[&bind[..], &files[..2], &files[3..]].concat())
+        .fails(3, &["give it with --beacon"]);
     let bound = desk.run(&[&bind[..], &files].concat()).json();
     let beacon = desk.run(&["genesis", "show", "--json", "beacon.json"]);
     assert_eq!(beacon.json()["beacon"]["epoch_length"], 800_000);
@@ -375,10 +377,14 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
     });
     let moved = "net/shard-1/validator-0/key/member.json";
     desk.write(moved, &member.to_string(), 0o600);
-    let with_beacon = ["--shard", "0=http://127.0.0.1:7300"];
+    let with_beacon = [
+        "--shard=0=http://127.0.0.1:7300",
+        "--shard=0=http://127.0.0.1:7400",
+    ];
     for (genesis, more, warning) in [
         ("shard-1.json", &[][..], "bound to no network"),
         ("bound/shard-1.json", &[], "--shard 0=URL"),
+        ("bound/shard-1.json", &with_beacon[..1], "for several"),
         ("bound/shard-1.json", &with_beacon, ""),
     ] {
         let new = ["config", "new", "--ceremony", "net/shard-1/validator-0/key"];

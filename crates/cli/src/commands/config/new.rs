@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use anyhow::{anyhow, bail};
+use anyhow::{Context, anyhow, bail};
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
@@ -94,6 +94,11 @@ fn lack(config: &Config, genesis: &Genesis) -> Option<String> {
             "this genesis is bound to no network: take the file that `quorate genesis bind` makes of it".into(),
         );
     }
+    if config.has_one_beacon_endpoint(genesis) {
+        return Some(format!(
+            "shard {shard} is stopped if its members know one validator of the beacon, and that is away: give --shard 0=URL for several"
+        ));
+    }
     config.lacks_beacon(genesis).then(|| {
         format!("shard {shard} never turns if its members do not know where the beacon is: give --shard 0=URL, or add it under `shards`")
     })
@@ -103,7 +108,9 @@ fn lack(config: &Config, genesis: &Genesis) -> Option<String> {
 fn find_genesis(directory: &Directory, file: &Path) -> Result<Genesis, Failure> {
     let definition = directory.ceremony.definition();
     if !file.exists() {
-        require_agreed(definition).or_fail(Kind::File)?;
+        let required = require_agreed(definition);
+        let required = required.with_context(|| format!("there is no {}", file.display()));
+        required.or_fail(Kind::File)?;
         let genesis = agreed(&directory.transcript())?;
         require_sound(&genesis).or_fail(Kind::File)?;
         genesis_file::write_new(&genesis, file).or_fail(Kind::File)?;

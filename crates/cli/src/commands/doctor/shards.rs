@@ -82,6 +82,10 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
             Err(failure) => vec![Finding::warn(name(ShardId::BEACON), failure.to_string())],
         });
     }
+    if genesis.is_some_and(|genesis| config.has_one_beacon_endpoint(genesis)) {
+        let says = "`shards` names one validator of it: a shard whose members all rely on that one is stopped while it is away. Name several";
+        found.push(Finding::warn(name(ShardId::BEACON), says));
+    }
     let is_named = |shard: &ShardId| config.shards.iter().any(|entry| entry.shard == shard.0);
     for shard in all.into_iter().filter(|it| *it != own && !is_named(it)) {
         let says = match shard {

@@ -64,7 +64,7 @@ impl StoppedShard {
             let least = self.anchored_height.max(used).unwrap_or(0);
             return format!(
                 "start a validator that still has its state, certified up to height {least} at least (`quorate status`); nobody has \
-                 shown where it goes on. If one says that it has the state and no seat, list it under `peers` of one new member"
+                 shown where it goes on. If such ones run, `quorate doctor` says whether they reach the beacon. If one says that it has the state and no seat, list it under `peers` of one new member"
             );
         };
         if let Some(used) = used.filter(|used| *used > shown) {
