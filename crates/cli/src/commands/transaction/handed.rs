@@ -109,7 +109,7 @@ impl Handed<'_> {
     }
 
     /// The validator's last answer. A number that the user has counted may be right and come too early, so it is offered again for a
-    /// moment, and while the validator catches up.
+    /// moment, which begins when the validator has caught up: before, numbers that are used may pass for the next one.
     async fn offer(&self) -> Result<Option<TransactionOutcome>, Status> {
         let mut answer = self.answer().await;
         let start = Instant::now();
@@ -118,17 +118,18 @@ impl Handed<'_> {
             && answer.as_ref().err().and_then(rejection_of) == Some(RejectCode::BadSequence)
             && Instant::now() < end
         {
+            sleep(EARLY_PAUSE).await;
             if self.client.info().await.is_ok_and(|info| info.catching_up) {
                 end = (Instant::now() + MOMENT).min(start + WAIT);
                 if start.elapsed() > PATIENCE && !std::mem::replace(&mut is_told, true) {
                     let (endpoint, sequence) = (self.client.endpoint(), self.signed.sequence);
                     tell!(
-                        "number {sequence} is offered until {endpoint} has caught up with the chain..."
+                        "number {sequence} is offered again when {endpoint} has caught up with the chain..."
                     );
                 }
+            } else {
+                answer = self.answer().await;
             }
-            sleep(EARLY_PAUSE).await;
-            answer = self.answer().await;
         }
         answer
     }
