@@ -313,9 +313,10 @@ impl Process {
                 }
                 let empty = self.pool.is_empty();
                 if hub.makes(DriverFault::ReclaimTwice) {
-                    self.pool.restore(hub.now, transactions.iter().cloned());
+                    self.pool
+                        .restore(hub.now, round, transactions.iter().cloned());
                 }
-                self.pool.restore(hub.now, transactions.into_iter());
+                self.pool.restore(hub.now, round, transactions.into_iter());
                 if empty && !self.pool.is_empty() {
                     self.validator
                         .step(hub.now, Input::PayloadWaiting(true), more);

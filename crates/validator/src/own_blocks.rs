@@ -6,7 +6,7 @@ use quorate_types::{Commit, PagedMap, PagedSet, Round, ValidatorIndex};
 
 use crate::step::Effect;
 
-/// After so many own rounds in which no own block was output, the next ones may come too late as well.
+/// So many rounds after the newest own block of the time when one was last output, the next ones may come too late.
 const UNHEARD_ROUNDS: u64 = 8;
 
 /// The own blocks of which no commit has told. Each transaction in them is given back at most once, and never while a later own
@@ -139,15 +139,14 @@ impl OwnBlocks {
         })
     }
 
-    /// Gives back all that was not output: nothing more will be. The oldest come first.
+    /// Gives back all that was not output: nothing more will be. The newest come first.
     pub(crate) fn reclaim_all(&mut self, out: &mut Vec<Effect>) {
         self.reclaim_logged(out);
-        let (mut carried, first) = (PagedSet::new(), out.len());
+        let mut carried = PagedSet::new();
         while let Some((_, own)) = self.waiting.pop_last() {
             out.push(reclaim(&own.block, &carried));
             carried.extend(payload(&own.block));
         }
-        out[first..].reverse();
     }
 }
 
@@ -250,7 +249,7 @@ mod tests {
         own.built(&maker.block(7, &["c"]));
         let mut out = Vec::new();
         own.reclaim_all(&mut out);
-        assert_eq!(given_back(&out), [b"a", b"b", b"c"]);
+        assert_eq!(given_back(&out), [b"c", b"b", b"a"]);
         own.reclaim_all(&mut out);
         assert_eq!(out.len(), 3);
     }

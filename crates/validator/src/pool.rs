@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
 use quorate_types::limits::{PAYLOAD_BYTES_MAX, PAYLOAD_TRANSACTIONS_MAX};
-use quorate_types::{Duty, Timestamp};
+use quorate_types::{Duty, Round, Timestamp};
 
 /// Bounds of a [`Pool`].
 #[derive(Clone, Copy, Debug)]
@@ -46,8 +46,8 @@ pub struct Pool {
     bytes: usize,
     /// How many of the first in the queue were put back.
     restored: usize,
-    /// How many of those since a block last took any.
-    just_restored: usize,
+    /// How many of those since a block last took any, by the rounds of the blocks that they were in.
+    just_restored: Vec<(Round, usize)>,
 }
 
 /// What a block takes from the pool.
@@ -70,7 +70,7 @@ impl Pool {
             queue: VecDeque::new(),
             bytes: 0,
             restored: 0,
-            just_restored: 0,
+            just_restored: Vec::new(),
         }
     }
 
@@ -115,19 +115,25 @@ impl Pool {
         results
     }
 
-    /// Puts transactions back in front: they were proposed in a block that will never be output. Blocks are given up oldest first, so
-    /// they go behind what was put back since the last [`Self::take`]. They may pass the limits, since they were admitted once.
+    /// Puts transactions back in front: they were proposed in the block of `round`, which will never be output. They go behind what
+    /// older blocks have given back since the last [`Self::take`]. They may pass the limits, since they were admitted once.
     pub fn restore(
         &mut self,
         now: Timestamp,
-        transactions: impl DoubleEndedIterator<Item = Bytes>,
+        round: Round,
+        transactions: impl DoubleEndedIterator<Item = Bytes> + ExactSizeIterator,
     ) {
-        let older: Vec<_> = self.queue.drain(..self.just_restored).collect();
+        if transactions.len() == 0 {
+            return;
+        }
+        let older = self.just_restored.iter().filter(|(of, _)| *of <= round);
+        let older: usize = older.map(|(_, count)| count).sum();
+        let older: Vec<_> = self.queue.drain(..older).collect();
+        self.just_restored.push((round, transactions.len()));
         for transaction in transactions.rev() {
             self.bytes += transaction.len();
             self.queue.push_front((now, transaction));
             self.restored += 1;
-            self.just_restored += 1;
         }
         for waiting in older.into_iter().rev() {
             self.queue.push_front(waiting);
@@ -148,7 +154,7 @@ impl Pool {
     pub fn take(&mut self) -> Taken {
         let bytes_max = self.limits.block_bytes_max.min(PAYLOAD_BYTES_MAX as usize);
         let mut taken = Taken::default();
-        self.just_restored = 0;
+        self.just_restored.clear();
         let (mut bytes, mut has_duty) = (0, false);
         let (mut later, mut later_restored) = (Vec::new(), 0);
         while let Some((arrived, transaction)) = self.queue.front() {
@@ -181,7 +187,8 @@ impl Pool {
 
     /// Takes everything.
     pub fn drain(&mut self) -> Vec<Bytes> {
-        (self.bytes, self.restored, self.just_restored) = (0, 0, 0);
+        (self.bytes, self.restored) = (0, 0);
+        self.just_restored.clear();
         let queue = std::mem::take(&mut self.queue).into_iter();
         queue.map(|(_, transaction)| transaction).collect()
     }
@@ -244,12 +251,13 @@ mod tests {
         let lot = |bytes: &'static [u8]| bytes.chunks(1).map(Bytes::from_static);
         let mut pool = Pool::new(limits(9, 9, 3));
         pool.push(Timestamp(1), vec![5].into()).unwrap();
-        pool.restore(Timestamp(2), lot(&[1, 2]));
-        pool.restore(Timestamp(3), lot(&[3, 4]));
+        pool.restore(Timestamp(2), Round(8), lot(&[3]));
+        pool.restore(Timestamp(2), Round(7), lot(&[1, 2]));
+        pool.restore(Timestamp(3), Round(9), lot(&[4]));
         assert_eq!(pool.take().transactions.concat(), [1, 2, 3]);
-        pool.restore(Timestamp(4), lot(&[1, 2, 3]));
+        pool.restore(Timestamp(4), Round(80), lot(&[1, 2, 3]));
         assert_eq!(pool.drain().concat(), [1, 2, 3, 4, 5]);
-        pool.restore(Timestamp(5), lot(&[6]));
+        pool.restore(Timestamp(5), Round(150), lot(&[6]));
         assert_eq!(pool.drain().concat(), [6]);
     }
 
@@ -259,7 +267,11 @@ mod tests {
         let (seats, enrol, deal, ready) = (duty(4), duty(5), duty(6), duty(7));
         let payment = Bytes::from(vec![1]);
         let mut pool = Pool::new(PoolLimits::default());
-        pool.restore(Timestamp(1), [seats.clone(), ready.clone()].into_iter());
+        pool.restore(
+            Timestamp(1),
+            Round(1),
+            [seats.clone(), ready.clone()].into_iter(),
+        );
         for transaction in [&deal, &enrol, &deal, &payment] {
             pool.push(Timestamp(2), transaction.clone()).unwrap();
         }
@@ -316,7 +328,11 @@ mod tests {
         );
         assert_eq!(taken.arrivals, [(Timestamp(1), 1)]);
         assert!(pool.has_room());
-        pool.restore(Timestamp(3), taken.transactions.clone().into_iter());
+        pool.restore(
+            Timestamp(3),
+            Round(1),
+            taken.transactions.clone().into_iter(),
+        );
         assert_eq!((pool.len(), pool.bytes()), (3, 9));
         let again = pool.take();
         assert_eq!(again.transactions[0], vec![0; 4]);

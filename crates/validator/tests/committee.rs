@@ -303,9 +303,12 @@ impl Net<'_> {
                     let known = RandomRound(mine.len() as u64);
                     self.queue.push_back((at, Input::RandomFetched(known)));
                 }
-                Effect::Reclaim { transactions, .. } => {
+                Effect::Reclaim {
+                    round,
+                    transactions,
+                } => {
                     if let Some(pool) = &mut self.members[at].pool {
-                        pool.restore(Timestamp(self.now), transactions.into_iter());
+                        pool.restore(Timestamp(self.now), round, transactions.into_iter());
                     }
                 }
                 Effect::Amnesia { .. } => {}

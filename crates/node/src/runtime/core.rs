@@ -59,14 +59,13 @@ pub(crate) fn run(mut validator: Validator, mut inputs: Inputs, shared: &Arc<Sha
 
 /// Gives back to the pool what a block under way took from it; and if the term is over, all that no commit of it has.
 async fn end(validator: &mut Validator, inputs: &mut Inputs, shared: &Arc<Shared>) {
-    let mut under_way = Vec::new();
     while shared.building.load(Ordering::Relaxed)
         && let Ok(Some(input)) = tokio::time::timeout(LAST_BLOCK, inputs.answers.recv()).await
     {
         if let Input::Built(block) = input {
             shared.building.store(false, Ordering::Relaxed);
             let payload = block.payload().map(|bytes| block.bytes().slice_ref(bytes));
-            under_way.extend(payload);
+            shared.restore(block.round(), payload.collect());
         }
     }
     if shared.successor().is_some() {
@@ -74,7 +73,6 @@ async fn end(validator: &mut Validator, inputs: &mut Inputs, shared: &Arc<Shared
         validator.give_back(&mut out);
         perform(&mut out, shared);
     }
-    shared.restore(under_way);
 }
 
 async fn drive(validator: &mut Validator, inputs: &mut Inputs, shared: &Arc<Shared>) {

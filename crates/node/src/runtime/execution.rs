@@ -232,6 +232,7 @@ fn give_back(commit: &Commit, shared: &Shared) {
     for block in own.filter(|block| block.author() == shared.me) {
         let payload = block.payload();
         shared.restore(
+            block.round(),
             payload
                 .map(|bytes| block.bytes().slice_ref(bytes))
                 .collect(),

@@ -399,13 +399,13 @@ impl Shared {
             || is_changing(&self.archive.latest_snapshot(), &self.committee)
     }
 
-    /// Puts transactions back into the pool: what held them is void.
-    pub(crate) fn restore(&self, transactions: Vec<Bytes>) {
+    /// Puts transactions back into the pool: the own block of `round` that held them is void.
+    pub(crate) fn restore(&self, round: Round, transactions: Vec<Bytes>) {
         let mut pool = self
             .pool
             .lock()
             .expect("no thread panics while it holds the pool");
-        pool.restore(self.now(), transactions.into_iter());
+        pool.restore(self.now(), round, transactions.into_iter());
     }
 
     /// A peer proves that the term ended where it did here: no more shares are needed.

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use quorate_store::disk::MemoryDisk;
 use quorate_store::wal::{Position, Wal, WalError};
-use quorate_types::{BlockRef, HeaderHash, Height, SortedMap};
+use quorate_types::{BlockRef, HeaderHash, Height, Round, SortedMap};
 use quorate_validator::{Effect, Record};
 
 use super::{Process, Remains};
@@ -143,8 +143,8 @@ impl Process {
         // Without room, what waits for it is lost.
         let keeps_all = self.wal.flush().is_ok();
         self.tables.synced();
-        self.pool
-            .restore(hub.now, std::mem::take(&mut self.building).into_iter());
+        let (newest, under_way) = (Round(u64::MAX), std::mem::take(&mut self.building));
+        self.pool.restore(hub.now, newest, under_way.into_iter());
         let waiting = if hub.makes(DriverFault::ForgetWaiting) {
             Vec::new()
         } else {

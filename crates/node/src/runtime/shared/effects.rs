@@ -98,7 +98,7 @@ impl Shared {
                     round,
                     transactions,
                 } => {
-                    self.restore(transactions);
+                    self.restore(round, transactions);
                     self.backlog.give_back(self.land(round).weight);
                     self.payload_waiting();
                 }

@@ -196,7 +196,9 @@ impl Replay {
             Effect::Reclaim { transactions, .. } => Some(transactions),
             _ => None,
         });
-        self.void.extend(reclaimed.flatten());
+        let mut reclaimed: Vec<Vec<Bytes>> = reclaimed.collect();
+        reclaimed.reverse();
+        self.void.extend(reclaimed.into_iter().flatten());
         self.void
     }
 }
