@@ -148,6 +148,12 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
         );
         return Err(Failure::new(Kind::Usage, error));
     }
+    if own != transaction.decider && transaction.voters().all(|voter| voter.shard != own) {
+        let error = anyhow!(
+            "shard {own} neither decides nor pays: give the endpoint and the genesis file of a shard that the file names in `[[pays]]`"
+        );
+        return Err(Failure::new(Kind::Usage, error));
+    }
     let payer = transaction::open(&handing.from_key, &handing.signing)?;
     let signed = gather(transaction, &network, &payer, &handing.signature)?;
     if handing.signing.sequence.is_none() {

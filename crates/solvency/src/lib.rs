@@ -48,7 +48,9 @@ pub enum ProveError {
         until: Height,
     },
     /// The state is that of a market or a beacon.
-    #[error("this chain does not keep accounts that hold assets: only chains of payments do")]
+    #[error(
+        "only chains of payments have such proofs: markets and beacons keep their state in another form"
+    )]
     NoAccounts,
     /// The accounts hold 2^128 atoms or more.
     #[error("the accounts hold more atoms than any number here can say")]

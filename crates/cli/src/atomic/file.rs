@@ -123,7 +123,8 @@ impl File {
         for CreditLeg { account, .. } in parts.flat_map(|part| &part.credits) {
             ensure!(
                 !owners.contains(&IdentityKey(account.0)),
-                "{account} is an owner's public key: [[gets]] takes the `account` that `quorate keys show` prints"
+                "{account} stands both for an owner and for an account. Of what `quorate keys show` prints, [[gets]] takes the `account`, and \
+                 `owner` and `owners` take the `public key`"
             );
         }
         Ok(transaction)

@@ -3,7 +3,7 @@
 use crate::laid_out;
 
 #[test]
-fn a_market_is_handed_no_atomic_transaction() {
+fn only_a_shard_that_takes_it_is_handed_an_atomic_transaction() {
     let desk = laid_out::network();
     let owner = desk.identity("ada");
     let payment = format!(
@@ -24,6 +24,7 @@ fn a_market_is_handed_no_atomic_transaction() {
         )
     };
     submit("net/shard-3/genesis.json").fails(2, &["shard 3 is a market"]);
+    submit("net/shard-2/genesis.json").fails(2, &["shard 2 neither decides nor pays"]);
     submit("net/shard-1/genesis.json").fails(3, &["lost.json"]);
 }
 

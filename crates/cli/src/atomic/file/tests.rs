@@ -82,7 +82,11 @@ fn what_is_wrong_with_a_file_is_said() {
         ("decider = 3", "decider = 9", "no market"),
         ("atoms = \"70\"", "atoms = \"71\"", "debited"),
         ("atoms = \"70\"", "atoms = \"7x\"", "amount 7x"),
-        ("BEN-ACCOUNT", "BEN-KEY", "is an owner's public key"),
+        (
+            "BEN-ACCOUNT",
+            "BEN-KEY",
+            "both for an owner and for an account",
+        ),
         ("[trade]", "[barter]", "barter"),
         ("2000.00", "2000.000000001", "2000.000000001"),
     ] {

@@ -27,11 +27,13 @@ pub(crate) fn run(args: &AccountArgs, json: bool) -> Result<(), Failure> {
     let (id, header) = (args.id, &exported.certificate.header);
     let key = StateKey::Account(id);
     let found = exported.entries.iter().find(|(found, _)| *found == key);
-    let (_, value) = found
+    let value = found.map(|(_, value)| value.clone());
+    // First, for a market has accounts too, under other keys.
+    let state = State::new(exported.entries, header.height).map_err(refused)?;
+    let value = value
         .with_context(|| format!("there is no account {id} at height {}", header.height))
         .or_fail(Kind::Usage)?;
-    let account = Account::from_bytes(value).or_fail(Kind::File)?;
-    let state = State::new(exported.entries, header.height).map_err(refused)?;
+    let account = Account::from_bytes(&value).or_fail(Kind::File)?;
     let claim = Claim::Account {
         account,
         siblings: state.siblings(&key),
