@@ -14,6 +14,16 @@ fn with_eve(desk: Desk) -> Desk {
 }
 
 fn join(desk: &Desk, genesis: &str, out: &str, more: &[&str]) -> Ran {
+    join_in(desk, &[], genesis, out, more)
+}
+
+fn join_in(
+    desk: &Desk,
+    variables: &[(&str, &str)],
+    genesis: &str,
+    out: &str,
+    more: &[&str],
+) -> Ran {
     let fixed = ["config", "join", "--json", "--scrypt-log2", "8"];
     let own = [
         "--address",
@@ -23,7 +33,7 @@ fn join(desk: &Desk, genesis: &str, out: &str, more: &[&str]) -> Ran {
         "--out",
         out,
     ];
-    desk.run(&[&fixed[..], &own, more].concat())
+    desk.run_in(variables, &[&fixed[..], &own, more].concat())
 }
 
 #[test]
@@ -58,18 +68,8 @@ fn a_newcomer_gets_an_identity_and_a_configuration() {
 
     // The file beside the identity is written down, also where only this shell's environment names it.
     std::fs::remove_file(desk.path(out)).unwrap();
-    let line = [
-        "config",
-        "join",
-        "--address",
-        "127.0.0.1:7142",
-        "--genesis",
-        genesis,
-        "--out",
-        out,
-    ];
     let variable = [("QUORATE_PASSPHRASE_FILE", "eve/passphrase")];
-    let ran = desk.run_in(&variable, &[&line[..], &enrol].concat());
+    let ran = join_in(&desk, &variable, genesis, out, &enrol);
     assert_eq!(ran.code, Some(0), "{}", ran.err);
     let again = Config::read(&desk.path(out)).unwrap();
     assert_eq!(again.passphrase_file, config.passphrase_file);
