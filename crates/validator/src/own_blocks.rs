@@ -6,7 +6,7 @@ use quorate_types::{Commit, PagedMap, PagedSet, Round, ValidatorIndex};
 
 use crate::step::Effect;
 
-/// So many rounds after the newest own block of the time when one was last output, the next ones may come too late.
+/// How many rounds above `heard` blocks carry freely.
 const UNHEARD_ROUNDS: u64 = 8;
 
 /// The own blocks of which no commit has told. Each transaction in them is given back at most once, and never while a later own
@@ -20,7 +20,7 @@ pub(crate) struct OwnBlocks {
     lost: Vec<VerifiedBlock>,
     /// Own blocks up to this round may have been forgotten, and carry again what older ones of the log carried.
     doubtful: Round,
-    /// The round of the newest one when a commit last told of any.
+    /// The round of the newest own block, as it was when a commit last output any.
     heard: Round,
 }
 
