@@ -40,7 +40,7 @@ use config::Config;
 use connection::House;
 use courier::Courier;
 use desk::Desk;
-use endpoints::{Endpoints, STALL};
+use endpoints::{Endpoints, STALL, require_served};
 use lookout::Lookout;
 use watched::Watched;
 
@@ -77,7 +77,17 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
     let key = keys::identity(&config.keystore, &passphrase).or_fail(Kind::File)?;
     let account = AccountId::derive(&key.public(), config.sub);
 
-    let disk = OsDisk::open(config.data_dir.join("journal"))
+    let journal = config.data_dir.join("journal");
+    // A journal is of one chain for good. Once it is there, no endpoint's word keeps the venue from starting.
+    if !journal.exists() {
+        tokio::select! {
+            served = require_served(&config.endpoints, facts.chain) => {
+                served.map_err(|failure| failure.context(config.genesis.display().to_string()))?;
+            }
+            _ = stop.asked() => return Ok(()),
+        }
+    }
+    let disk = OsDisk::open(journal)
         .with_context(|| format!("cannot use {}", config.data_dir.display()))
         .or_fail(Kind::File)?;
     let _lock = lock(&config.data_dir)?;

@@ -3,8 +3,11 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
+use quorate_types::ChainId;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
@@ -85,6 +88,29 @@ impl Endpoints {
         tokio::time::sleep(PAUSE).await;
         self.useful = Instant::now();
     }
+}
+
+/// Fails if validators answer, and none of them for this chain. Those that are away say nothing against it.
+pub(super) async fn require_served(all: &[String], chain: ChainId) -> Result<(), Failure> {
+    let ask = async |endpoint| {
+        let info = whole(async { Client::connect(endpoint).await?.info().await });
+        Some((endpoint, info.await.ok()?.chain_id == chain.0[..]))
+    };
+    let mut answers: FuturesUnordered<_> = all.iter().map(String::as_str).map(ask).collect();
+    let mut other = None;
+    while let Some(answer) = answers.next().await {
+        match answer {
+            Some((_, true)) => return Ok(()),
+            Some((endpoint, false)) => other = Some(endpoint),
+            None => {}
+        }
+    }
+    other.map_or(Ok(()), |endpoint| {
+        let error = anyhow!(
+            "{endpoint} is a validator of another chain, and no endpoint answers for this one: correct `genesis` or `endpoints`"
+        );
+        Err(Failure::new(Kind::File, error))
+    })
 }
 
 /// The same answer, unless it begins and does not end.

@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_console::client::{Client, DEADLINE};
+use quorate_files::genesis_file;
 use quorate_rpc::settlement::v1::SubscribeEventsRequest;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use serde_json::Value;
@@ -78,7 +79,7 @@ async fn a_venue_settles_while_others_have_all_subscriptions() {
         &[&devnet[..], &more, &UNHURRIED].concat(),
         "for other terminals",
     );
-    let market = Committee::at(directory.path().to_owned());
+    let mut market = Committee::at(directory.path().to_owned());
     // A connection takes no more calls than there are subscriptions.
     let endpoints = [0, 0, 1, 1, 2, 2, 3, 3].map(|index| market.public(index));
     let subscribe = async |endpoint: &String| {
@@ -101,16 +102,24 @@ async fn a_venue_settles_while_others_have_all_subscriptions() {
     assert!(output.status.success(), "{:?}: {error}", output.status);
     let log = std::fs::read_to_string(market.path("venue/log.txt")).unwrap();
     assert!(log.contains("no endpoint has a subscription left"), "{log}");
-    half_a_journal_is_refused(market).await;
+    half_a_journal_is_refused(&mut market).await;
+    another_genesis_leaves_nothing_behind(&market).await;
 }
 
-async fn half_a_journal_is_refused(mut market: Committee) {
+async fn half_a_journal_is_refused(market: &mut Committee) {
     let journal = market.path("venue/venue-data/journal/0000000000000000.wal");
     let bytes = std::fs::read(&journal).unwrap();
     std::fs::write(&journal, &bytes[..bytes.len() / 2]).unwrap();
     // It takes a quorum to certify the last heights again.
     (0..3).for_each(|index| market.run(index));
     market.reach(&[0], 1).await;
+    let error = started_in_vain(market, 8).await;
+    assert!(error.contains("than the journal has"), "{error}");
+    assert!(error.contains("venue-data away"), "{error}");
+}
+
+/// What a venue says that ends by itself, with this exit code.
+async fn started_in_vain(market: &Committee, code: i32) -> String {
     let mut venue = quorate(&["venue", "--exit-with-parent", "--config"]);
     venue.arg(market.path("venue/venue.toml"));
     venue.stdin(Stdio::piped()).stdout(Stdio::null());
@@ -120,9 +129,21 @@ async fn half_a_journal_is_refused(mut market: Committee) {
     let has_ended = async || venue.try_wait().unwrap().is_some();
     until("the end of the venue", told, has_ended).await;
     let error = told();
-    assert_eq!(venue.wait().unwrap().code(), Some(8), "{error}");
-    assert!(error.contains("than the journal has"), "{error}");
-    assert!(error.contains("venue-data away"), "{error}");
+    assert_eq!(venue.wait().unwrap().code(), Some(code), "{error}");
+    error
+}
+
+/// A first start with the genesis of another chain binds no journal to that.
+async fn another_genesis_leaves_nothing_behind(market: &Committee) {
+    let (data, genesis) = (market.path("venue/venue-data"), market.path("genesis.json"));
+    std::fs::remove_dir_all(&data).unwrap();
+    let mut other = genesis_file::read(&genesis).unwrap();
+    other.name.push('2');
+    std::fs::remove_file(&genesis).unwrap();
+    genesis_file::write_new(&other, &genesis).unwrap();
+    let error = started_in_vain(market, 3).await;
+    assert!(error.contains("a validator of another chain"), "{error}");
+    assert!(!data.exists());
 }
 
 /// `quorate explore` on a committee's first validator.
