@@ -112,7 +112,11 @@ fn a_newcomer_to_a_network_names_its_shard_and_the_beacon() {
     at(&[0, 1]).fails(2, &["--shard 2=URL"]);
     at(&[1, 2]).fails(2, &["--shard 0=URL"]);
     at(&[0, 2, 4]).fails(2, &["--shard 4", "no such shard"]);
-    assert_eq!(at(&[2, 0, 1, 2]).json()["drawn"], true);
+    assert_eq!(at(&[2, 0, 0]).err, "");
+    std::fs::remove_file(desk.path("eve/validator.toml")).unwrap();
+    let joined = at(&[2, 0, 1, 2]);
+    assert!(joined.err.contains("0=URL for several"), "{}", joined.err);
+    assert_eq!(joined.json()["drawn"], true);
     let config = Config::read(&desk.path("eve/validator.toml")).unwrap();
     let entries = config
         .shards
@@ -132,6 +136,7 @@ fn a_newcomer_to_a_network_names_its_shard_and_the_beacon() {
         );
     }
     assert!(!doctor.out.contains("warn  config"), "{}", doctor.out);
+    assert!(doctor.out.contains("Name several"), "{}", doctor.out);
     slips_are_warned_of(&desk, config);
 }
 

@@ -92,6 +92,24 @@ impl<'a> Draft<'a> {
     }
 }
 
+/// What keeps a validator that starts from doing its part in a network.
+pub(super) fn lack(config: &Config, genesis: &Genesis) -> Option<String> {
+    let shard = genesis.shard;
+    if genesis.network.is_none() && (shard != ShardId::BEACON || genesis.beacon.is_some()) {
+        return Some(
+            "this genesis is bound to no network: take the file that `quorate genesis bind` makes of it".into(),
+        );
+    }
+    if config.has_one_beacon_endpoint(genesis) {
+        return Some(format!(
+            "shard {shard} is stopped if its members know one validator of the beacon, and that is away: give --shard 0=URL for several"
+        ));
+    }
+    config.lacks_beacon(genesis).then(|| {
+        format!("shard {shard} never turns if its members do not know where the beacon is: give --shard 0=URL, or add it under `shards`")
+    })
+}
+
 /// An entry for each shard of the network that listeners are given of.
 fn shards(genesis: &Genesis, given: &[(ShardId, String)]) -> anyhow::Result<Vec<ShardEndpoints>> {
     let mut all = BTreeMap::<u32, Vec<String>>::new();

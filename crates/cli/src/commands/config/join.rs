@@ -2,13 +2,13 @@
 
 use anyhow::{Context, ensure};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::{output, shell};
+use quorate_console::{output, shell, tell};
 use quorate_files::config::{Config, Peer};
 use quorate_files::genesis_file;
 use quorate_types::Genesis;
 use serde::Serialize;
 
-use super::draft::Draft;
+use super::draft::{Draft, lack};
 use crate::args::ConfigJoinArgs;
 use crate::identity::{Identity, Made};
 
@@ -61,6 +61,9 @@ pub(super) fn write(args: &ConfigJoinArgs) -> Result<Joining, Failure> {
     let config = draft.adjust(&usual, &args.address)?;
     let head = format!("A validator that joins the chain \"{}\"", genesis.name);
     let config = draft.write(&config, &head, &["this validator"])?;
+    if let Some(lack) = lack(&config, &genesis) {
+        tell!("warning: {lack}");
+    }
     Ok(Joining {
         config: args.file.out.display().to_string(),
         genesis: args.genesis.display().to_string(),

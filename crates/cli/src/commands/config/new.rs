@@ -13,11 +13,11 @@ use quorate_dkg::{Enrolment, Purpose};
 use quorate_files::address::own_address;
 use quorate_files::config::{Config, Peer};
 use quorate_files::genesis_file;
-use quorate_types::{Genesis, ShardId};
+use quorate_types::Genesis;
 use serde::Serialize;
 
 use super::super::genesis::require_sound;
-use super::draft::{Draft, socket};
+use super::draft::{Draft, lack, socket};
 use crate::args::{ConfigNewArgs, PASSPHRASE};
 
 /// A configuration that was written.
@@ -83,24 +83,6 @@ pub(crate) fn write(args: &ConfigNewArgs) -> Result<Written, Failure> {
         name: me.name.clone(),
         address: me.address.clone(),
         stands_by: directory.ceremony.is_reshare() || genesis.is_drawn(),
-    })
-}
-
-/// What keeps a validator that starts from doing its part in a network.
-fn lack(config: &Config, genesis: &Genesis) -> Option<String> {
-    let shard = genesis.shard;
-    if genesis.network.is_none() && (shard != ShardId::BEACON || genesis.beacon.is_some()) {
-        return Some(
-            "this genesis is bound to no network: take the file that `quorate genesis bind` makes of it".into(),
-        );
-    }
-    if config.has_one_beacon_endpoint(genesis) {
-        return Some(format!(
-            "shard {shard} is stopped if its members know one validator of the beacon, and that is away: give --shard 0=URL for several"
-        ));
-    }
-    config.lacks_beacon(genesis).then(|| {
-        format!("shard {shard} never turns if its members do not know where the beacon is: give --shard 0=URL, or add it under `shards`")
     })
 }
 
