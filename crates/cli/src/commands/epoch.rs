@@ -457,7 +457,10 @@ async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<(), Failure
     let client = Client::connect(endpoint).await?;
     let trust = Trust::from_genesis(&genesis, args.next.genesis.display().to_string())?;
     let (term, _) = look(&client, &trust).await?;
-    let present = rules(&client, &trust).await?.number;
+    let Rules {
+        number: present,
+        members: programs,
+    } = rules(&client, &trust).await?;
     let sits = term
         .as_ref()
         .map_or(genesis.epoch, |term| term.committee.epoch());
@@ -483,6 +486,14 @@ async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<(), Failure
         return Err(told(Failure::new(Kind::File, error)));
     }
     next.rules = lowest(&seats, present)?.min(args.rules.unwrap_or(RulesNumber::NEWEST));
+    // It would say that it cannot read the turn, after a beacon has taken it.
+    if programs.is_empty() && next.rules > present {
+        let error = anyhow!(
+            "the program at {endpoint} knows no rules {}: upgrade it before this turn",
+            next.rules
+        );
+        return Err(Failure::new(Kind::Incomplete, error));
+    }
     let shares = seats.iter().filter_map(|seat| seat.share(next.rules));
     let shares: Vec<(ValidatorIndex, Signature)> = shares.collect();
     let message = next.signing_bytes();
