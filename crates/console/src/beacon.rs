@@ -11,6 +11,7 @@ use quorate_types::{
     BeaconCertificate, Certificate, Encode, Epoch, Height, Network, Outcome, RejectCode, ShardId,
     TransactionId,
 };
+use tonic::{Code, Status};
 
 use crate::client::{Client, DEADLINE, within};
 use crate::failure::{Failure, Kind, OrFail};
@@ -37,9 +38,10 @@ impl BeaconState {
     pub async fn ask_under(client: &Client, key: &TrustedBeacon) -> Result<Self, Failure> {
         let request = within(GetBeaconRequest {}, DEADLINE);
         let answer = client.beacon().get_beacon(request).await;
-        let told = answer
-            .map_err(|status| client.refused(&status))?
-            .into_inner();
+        let told = match answer {
+            Ok(answer) => answer.into_inner(),
+            Err(status) => return Err(refused(client, &status).await),
+        };
         let certificate = told.certificate.as_ref();
         let certificate = certificate.ok_or_else(|| client.incomplete("certificate"))?;
         let certificate = Certificate::try_from(certificate).or_fail(Kind::Endpoint)?;
@@ -60,6 +62,21 @@ impl BeaconState {
             .with_context(|| format!("the beacon says nothing of shard {shard}"))
             .or_fail(Kind::Endpoint)
     }
+}
+
+/// The failure for a refused question to a beacon. A shard's validator says only that it has no such call.
+async fn refused(client: &Client, status: &Status) -> Failure {
+    if status.code() == Code::Unimplemented
+        && let Ok(info) = client.info().await
+        && let Some(shard @ 1..) = info.shard
+    {
+        let error = anyhow!(
+            "{} is a validator of shard {shard}: give the public listener of a validator of the beacon",
+            client.endpoint()
+        );
+        return Failure::new(Kind::Endpoint, error);
+    }
+    client.refused(status)
 }
 
 /// The network of a genesis file, which must have a beacon.

@@ -5,12 +5,13 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
 use quorate_files::genesis_file;
-use quorate_light::TrustedKey;
+use quorate_light::{LightError, TrustedKey};
 use quorate_types::{Genesis, Network, ShardId};
 
 use crate::chain_key::ChainKey;
 use crate::client::Client;
 use crate::failure::{Failure, Kind, OrFail};
+use crate::trust::{chain_name, unverified};
 
 /// Where each shard can be asked.
 pub type Endpoints = BTreeMap<ShardId, Vec<String>>;
@@ -54,6 +55,19 @@ impl Shards {
         let key = self.keys.get(&shard);
         key.ok_or_else(|| anyhow!("the network has no shard {shard}"))
             .or_fail(Kind::Unverified)
+    }
+
+    /// The failure for a certificate that does not verify as one of `shard`. It names another chain of the network whose it says it is.
+    pub fn unverified(&self, shard: ShardId, error: LightError) -> Failure {
+        let LightError::WrongChain { found, .. } = error else {
+            return unverified("certificate", error);
+        };
+        let Some((other, _)) = self.keys.iter().find(|(_, key)| key.chain() == found) else {
+            return unverified("certificate", error);
+        };
+        let [other, own] = [*other, shard].map(chain_name);
+        let error = anyhow!("the certificate names {other} of this network, not {own}");
+        Failure::new(Kind::Unverified, error)
     }
 
     /// As [`Shards::endpoints`], and those of the beacon beside them, if any are given.

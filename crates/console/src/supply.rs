@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 use crate::client::{Client, DEADLINE, within};
 use crate::failure::{Failure, Kind, OrFail};
 use crate::shards::Shards;
-use crate::trust::unverified;
 
 /// A supply line and its proof: bytes that are worth nothing before [`SupplyLine::verify`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -56,9 +55,10 @@ impl SupplyLine {
 
     /// Checks the certificate under the shard's key, the path, and that the line adds up in itself.
     pub fn verify(&self, shards: &Shards) -> Result<Supply, Failure> {
-        let key = shards.key(ShardId(self.shard))?;
+        let shard = ShardId(self.shard);
+        let key = shards.key(shard)?;
         let header = key.verify_bytes(&self.certificate, &self.vouched);
-        let header = header.map_err(|error| unverified("certificate", error))?;
+        let header = header.map_err(|error| shards.unverified(shard, error))?;
         let header = header.header();
         let proof = MerkleProof::from_bytes(&self.proof);
         let proof = proof

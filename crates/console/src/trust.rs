@@ -212,10 +212,7 @@ impl Trust {
             return None;
         };
         let (_, other) = self.network.iter().find(|(chain, _)| chain == found)?;
-        Some([self.key.shard(), *other].map(|shard| match shard {
-            ShardId::BEACON => "the beacon".to_owned(),
-            shard => format!("shard {shard}"),
-        }))
+        Some([self.key.shard(), *other].map(chain_name))
     }
 
     /// For people: why the key of a certificate is believed, which came with a beacon's word for it or without.
@@ -228,6 +225,14 @@ impl Trust {
         } else {
             format!("the group key is that of {source}")
         }
+    }
+}
+
+/// For people: a chain of a network.
+pub(crate) fn chain_name(shard: ShardId) -> String {
+    match shard {
+        ShardId::BEACON => "the beacon".to_owned(),
+        shard => format!("shard {shard}"),
     }
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use quorate_console::beacon::BeaconState;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::shards::{Shards, connect, given_for};
-use quorate_console::trust::unverified;
 use quorate_console::{output, tell};
 use quorate_node::time::unix_millis;
 use quorate_rpc::beacon::v1::GetBeaconResponse;
@@ -140,7 +139,7 @@ async fn ask_one(shards: &Shards, shard: ShardId, endpoint: &str) -> Result<Answ
     let certificate = answer.certificate;
     let certificate = certificate.ok_or_else(|| client.incomplete("certificate"))?;
     let header = shards.key(shard)?.verify(&certificate);
-    let header = header.map_err(|error| unverified("certificate", error))?;
+    let header = header.map_err(|error| shards.unverified(shard, error))?;
     let header = header.header();
     Ok(Answer {
         certified: Certified {

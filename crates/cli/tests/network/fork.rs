@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use quorate_node::net::free_address;
 use serde_json::{Value, json};
 
 use crate::committee::{Committee, finished, until};
@@ -16,7 +17,7 @@ pub(crate) async fn report_fork(root: &Path, beacon: &Committee, other: &Committ
     let [first, second] = certificates(&root.join("shard-2"), &url, [1, 1]).await;
     for (url, second, code, says) in [
         (&url, &first, 10, "do not contradict each other"),
-        (&other.public(0), &second, 4, "a validator of the beacon"),
+        (&other.public(0), &second, 4, "is a validator of shard 1"),
     ] {
         let refused = ask(url, &["certificate", "report", &first, second]);
         let story = String::from_utf8_lossy(&refused.stderr);
@@ -38,6 +39,13 @@ pub(crate) async fn report_fork(root: &Path, beacon: &Committee, other: &Committ
         listed["stopped"][0]["unanswered"] == json!([])
     };
     until("the other shard's answer", || other.log(1), has_answered).await;
+    // With no answer from the other shard, only the beacon can have told of the stop.
+    let nobody = format!("http://{}", free_address().unwrap());
+    let given = [(0, &url), (1, &nobody), (2, &nobody)].map(|(n, at)| format!("--shard={n}={at}"));
+    let shown = ask(&url, &["shard", "status", &given[0], &given[1], &given[2]]);
+    let shown: Value = serde_json::from_slice(&shown.stdout).unwrap();
+    let stopped = [0, 1].map(|row| &shown["shards"][row]["stopped"]);
+    assert_eq!(stopped, [false, true], "{shown}");
     beacon.require_metrics(&[
         r#"quorate_beacon_shard_forked{shard="1"} 0"#,
         r#"quorate_beacon_shard_forked{shard="2"} 1"#,

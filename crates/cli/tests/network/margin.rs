@@ -112,6 +112,8 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
     let pay = format!("quorate tx transfer --to {venue} --asset 1 --amount 41 {key}");
     let (_, story) = devnet.typed(&pay, 10);
     assert!(story.contains("40 atoms free"), "{story}");
+    let (_, story) = devnet.typed(&format!("{pay} --to-shard 2"), 10);
+    assert!(story.contains("no shard of a network"), "{story}");
 
     let nobody = "0".repeat(64);
     let story = margin(&format!("cancel --venue {nobody} --below-nonce 9"), 10);

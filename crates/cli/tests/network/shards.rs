@@ -208,8 +208,13 @@ async fn money_crosses_whoever_is_killed() {
     assert!(story.contains("there? (--shard SHARD=URL)"), "{story}");
     let mixed_up = format!("2={}", one.committee.public(0));
     let asked = ["--shard", &listeners[0], "--shard", &mixed_up];
-    let story = String::from_utf8(finished(&[&status[..], &asked].concat()).stderr).unwrap();
-    assert!(story.contains("are of different chains"), "{story}");
+    for command in [&status[..], &["audit", "--genesis", &genesis]] {
+        let refused = finished(&[command, &asked].concat());
+        let story = String::from_utf8(refused.stderr).unwrap();
+        assert_eq!(refused.status.code(), Some(5), "{story}");
+        let names = "names shard 1 of this network, not shard 2";
+        assert!(story.contains(names), "{story}");
+    }
     // What one shard proved is checked under the genesis file of the other, which has the keys of both.
     let (url, proof) = (two.committee.public(0), root.join("two.proof"));
     let (proof, two_genesis) = (proof.display().to_string(), two.genesis_file());

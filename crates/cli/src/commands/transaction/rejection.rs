@@ -26,6 +26,10 @@ pub(super) async fn explain(
         Body::OpenAccount {
             from, owner, sub, ..
         } => (from, Some(AccountId::derive(owner, *sub))),
+        // The shards of a network are numbered from 1.
+        Body::Send { .. } if trust.key.shard() == ShardId(0) => {
+            return failure.context("this chain is no shard of a network: leave --to-shard out");
+        }
         Body::Send { destination, .. } if *destination == trust.key.shard() => {
             return failure.context(format!(
                 "shard {destination} is the payer's own: leave --to-shard out"
