@@ -176,6 +176,7 @@ impl Facts {
             });
             let head = ["line of credit to", "feed", "granted", "left", "ends"];
             let _ = write!(text, "\n{}\n", output::table(head, rows));
+            text += "`left` is the least in any scenario; in each of them R counts what is left there.\n";
         }
         text
     }
