@@ -16,7 +16,8 @@ use crate::client::Client;
 use crate::failure::{Failure, Kind, OrFail};
 use crate::parse::{chain_id, threshold_key};
 use crate::shards::Shards;
-use crate::trust::{GIVEN, Trust};
+use crate::tell;
+use crate::trust::{GIVEN, Trust, chain_name};
 
 /// Variable that names the genesis file, unless a key is given otherwise.
 pub const GENESIS: &str = "QUORATE_GENESIS";
@@ -75,6 +76,8 @@ pub struct Verdict {
     pub source: String,
     /// Whether its chain is known to be of a network with a beacon.
     pub has_beacon: bool,
+    /// The shard whose genesis file was given, which has the keys of all others too.
+    meant: Option<ShardId>,
 }
 
 impl Verdict {
@@ -85,7 +88,21 @@ impl Verdict {
             verified: trust.key.verify_bundle(bytes),
             has_beacon: trust.key.beacon().is_some(),
             source: trust.source,
+            meant: None,
         }
+    }
+
+    /// The same, after a warning if it proves something of another shard: there a funded account is missing.
+    #[must_use]
+    pub fn warned(self) -> Self {
+        if let (Ok(verified), Some(meant)) = (&self.verified, self.meant)
+            && let found = verified.head().head().shard
+            && found != meant
+        {
+            let (found, source) = (chain_name(found), &self.source);
+            tell!("warning: this is proved of {found}, and {source} is that of shard {meant}");
+        }
+        self
     }
 }
 
@@ -100,6 +117,7 @@ pub fn verify(bytes: &[u8], bundle: &ProofBundle, args: &KeyArgs) -> Result<Verd
         verified,
         source: GIVEN.into(),
         has_beacon: args.beacon_key.is_some(),
+        meant: None,
     };
     match (args.chain, &args.beacon_key, &args.group_key, genesis) {
         (Some(chain), Some(key), _, _) => {
@@ -169,6 +187,7 @@ pub fn verify_under(path: &Path, bytes: &[u8]) -> Result<Verdict, Failure> {
         verified,
         source,
         has_beacon: network.beacon.is_some(),
+        meant: (genesis.shard != ShardId::BEACON).then_some(genesis.shard),
     })
 }
 

@@ -85,7 +85,7 @@ pub(crate) async fn fetch(
         verified, source, ..
     } = match (pinned, genesis) {
         (Some(beacon), _) => Verdict::under(Trust::of_beacon(beacon, GIVEN.into())?, &bytes),
-        (None, Some(path)) => verify_under(path, &bytes)?,
+        (None, Some(path)) => verify_under(path, &bytes)?.warned(),
         (None, None) => Verdict::under(Trust::establish(None, client).await?, &bytes),
     };
     let verified = verified.map_err(|error| unverified("proof", error))?;
@@ -167,7 +167,8 @@ async fn verify(
         verified,
         source,
         has_beacon,
-    } = bundle::verify(&bytes, &bundle, key)?;
+        ..
+    } = bundle::verify(&bytes, &bundle, key)?.warned();
     let verified = verified
         .with_context(|| {
             let file = file.display();

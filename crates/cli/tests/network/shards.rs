@@ -227,13 +227,18 @@ async fn money_crosses_whoever_is_killed() {
         "--out",
         &proof,
     ];
-    assert!(
-        finished(&[&get[..], &["--genesis", &two_genesis]].concat())
-            .status
-            .success()
-    );
+    let got = finished(&[&get[..], &["--genesis", &two_genesis]].concat());
+    assert!(got.status.success() && got.stderr.is_empty(), "{got:?}");
     let verify = ["--json", "proof", "verify", &proof, "--genesis", &genesis];
-    let verified: Value = serde_json::from_slice(&finished(&verify).stdout).unwrap();
+    let verified = finished(&verify);
+    std::fs::remove_file(&proof).unwrap();
+    let got = finished(&[&get[..], &["--genesis", &genesis]].concat());
+    for output in [&verified, &got] {
+        let story = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{story}");
+        assert!(story.contains("proved of shard 2, and"), "{story}");
+    }
+    let verified: Value = serde_json::from_slice(&verified.stdout).unwrap();
     assert_eq!(verified["shard"], 2);
 
     let lines = root.join("lines");

@@ -50,7 +50,8 @@ pub(crate) fn run(args: &VerifyArgs, json: bool) -> Result<(), Failure> {
         verified,
         source,
         has_beacon,
-    } = bundle::verify(&found.supply, &supply, key)?;
+        ..
+    } = bundle::verify(&found.supply, &supply, key)?.warned();
     let verified = verified
         .with_context(|| {
             let file = file.display();
