@@ -42,7 +42,7 @@ pub(crate) enum ProofSubject {
         /// The account: 64 hexadecimal digits.
         #[arg(value_parser = account_id)]
         id: AccountId,
-        /// The height to read at, one of the last 256; without it, the highest certified one.
+        /// The height to read at, one of the last 256 since the validator began this term or restarted; without it, the highest certified one.
         #[arg(long, value_parser = height)]
         height: Option<Height>,
         #[command(flatten)]
