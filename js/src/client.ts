@@ -174,7 +174,7 @@ export class LightClient {
       this.#beacon = { key, network: unhex(pin.network, 32, "network") };
     } else {
       const [chain, epoch] = [unhex(pin.chain, 32, "chain"), BigInt(pin.epoch)];
-      this.#committee = { key, chain, shard: pin.shard, epoch, stays: true, first: 0n };
+      this.#committee = { key, chain, shard: Number(BigInt(pin.shard)), epoch, stays: true, first: 0n };
     }
   }
 
@@ -226,7 +226,7 @@ export class LightClient {
       return this.#committee as Committee;
     }
     if (!("key" in source)) {
-      throw new ProofError("no-record", "the file starts from a committee's own key, and a beacon's is pinned");
+      throw new ProofError("no-record", "the file starts from a committee's own key: fetch it with beacon");
     }
     if (this.#committee && this.#vouched && equal(this.#vouched, source.bytes)) return this.#committee;
     const { key, network } = this.#beacon;

@@ -6,7 +6,7 @@ export type ErrorCode =
   | "group-key"
   /** The committee's signature is no usable point. */
   | "signature"
-  /** The committee did not sign this. Whatever was changed in a file ends here, or at the beacon's signature. */
+  /** The committee did not sign this. A change that makes a file lie ends here, or at the beacon's signature. */
   | "not-signed"
   /** The beacon's signature is no usable point. */
   | "beacon-signature"

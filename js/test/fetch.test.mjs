@@ -59,6 +59,7 @@ test("each subject has its address, and refusals come through", async () => {
 
 test("a pin that is none is refused at once", () => {
   assert.throws(() => LightClient.chain({ ...alone.pin, groupKey: "00" }), /groupKey must be 192 hexadecimal digits/);
+  assert.throws(() => LightClient.chain({ ...alone.pin, shard: undefined }), TypeError);
   assert.throws(() => LightClient.beacon({ ...beacon.pin, network: undefined }), /network must be 64/);
 });
 

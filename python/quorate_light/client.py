@@ -57,9 +57,9 @@ class LightClient:
         except KeyError as missing:
             raise ValueError(f"the pin has no {missing.args[0]}") from None
 
-    def verify(self, file: bytes) -> Proved:
+    def verify(self, file: Union[bytes, bytearray, memoryview]) -> Proved:
         """Checks a whole ``.proof`` file and says what it proves.
 
         :raises ProofError: if it proves nothing
         """
-        return self._key.verify(file)
+        return self._key.verify(bytes(memoryview(file)))

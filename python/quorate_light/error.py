@@ -23,7 +23,7 @@ ErrorCode = Literal[
 - ``malformed``: the bytes are no ``.proof`` file, or not one that this package can read
 - ``group-key``: a key is no usable point, be it the pinned one or one that a beacon's record names
 - ``signature``: the committee's signature is no usable point
-- ``not-signed``: the committee did not sign this; whatever was changed in a file ends here, or at the beacon's signature
+- ``not-signed``: the committee did not sign this; a change that makes a file lie ends here, or at the beacon's signature
 - ``beacon-signature``: the beacon's signature is no usable point
 - ``not-signed-by-beacon``: the beacon does not vouch for the committee's key
 - ``needs-beacon``: the file starts from a beacon's key, and a committee's is pinned

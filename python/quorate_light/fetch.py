@@ -51,7 +51,7 @@ def fetch_proof(
     :param beacon: ``listen.http`` of a validator of the beacon: the file then starts from the beacon's key
     :param timeout: seconds that a validator may be silent
     :raises FetchError: if a validator refuses, redirects, or answers with what is no HTTP
-    :raises OSError: if it cannot be reached
+    :raises OSError: if it cannot be reached, or hangs up, as its listeners for gRPC do
     """
     if receipt is not None and (account is not None or height is not None):
         raise ValueError("a receipt is asked for by itself")

@@ -34,6 +34,11 @@ class Pins(unittest.TestCase):
             for pin in (vector["pin"], json.dumps(vector["pin"]), json.dumps(vector["pin"]).encode()):
                 self.assertIsInstance(LightClient.of(pin).verify(file), Finality)
 
+    def test_any_buffer_is_a_file(self) -> None:
+        file = bytes.fromhex(ALONE["file"])
+        for buffer in (bytearray(file), memoryview(file)):
+            self.assertIsInstance(LightClient.of(ALONE["pin"]).verify(buffer), Finality)
+
     def test_wrong(self) -> None:
         short = {**ALONE["pin"], "groupKey": "00"}
         with self.assertRaisesRegex(ValueError, "group_key must be 192 hexadecimal digits"):

@@ -20,6 +20,7 @@ use quorate_types::{
     IdentityKey, MarketGenesis, Member, Network, Rounds, RuleParameters, RulesNumber, ShardId,
     ThresholdKey,
 };
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use crate::json_text as text;
@@ -96,7 +97,13 @@ pub fn parse(text: &[u8], path: &Path) -> Result<Genesis, GenesisFileError> {
         path: path.to_owned(),
         source,
     };
-    let Versioned { version } = serde_json::from_slice(text).map_err(refused)?;
+    let versioned = serde_json::from_slice(text);
+    let Versioned { version } = versioned.map_err(|error| match serde_json::from_slice(text) {
+        Ok(Pinned { .. }) => GenesisFileError::Pin {
+            path: path.to_owned(),
+        },
+        Err(_) => refused(error),
+    })?;
     if version != VERSION {
         return Err(GenesisFileError::Version {
             path: path.to_owned(),
@@ -146,6 +153,13 @@ pub fn write_new(genesis: &Genesis, path: &Path) -> Result<(), WriteError> {
 #[derive(Deserialize)]
 struct Versioned {
     version: u32,
+}
+
+/// The field by which a pin is told from a damaged file.
+#[derive(Deserialize)]
+struct Pinned {
+    #[serde(rename = "groupKey")]
+    _key: IgnoredAny,
 }
 
 #[derive(Serialize, Deserialize)]

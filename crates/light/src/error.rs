@@ -136,7 +136,9 @@ pub enum LightError {
     #[error("the bundle starts from a beacon's key: verify it under that")]
     NeedsBeacon,
     /// The bundle starts from a committee's own key, and a beacon's was given.
-    #[error("the bundle has no epoch record: verify it under the committee's own key")]
+    #[error(
+        "the bundle has no epoch record: verify it under the committee's own key, or fetch it with the beacon's word"
+    )]
     NoRecord,
     /// The path does not lead from the shard's key to the epoch record.
     #[error("the path does not lead from the shard's key to the epoch record")]

@@ -358,6 +358,9 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
             pin,
             json!({"network": bound["network"], "groupKey": beacon_key})
         );
+        desk.write("pin.json", &pin.to_string(), 0o644);
+        desk.run(&["genesis", "show", "pin.json"])
+            .fails(3, &["is a pin"]);
     }
     let alone = desk
         .run(&["genesis", "show", "--pin", "shard-2.json"])

@@ -33,6 +33,12 @@ pub enum GenesisFileError {
         /// Its length.
         found: u64,
     },
+    /// The file is what `quorate genesis show --pin` prints.
+    #[error("{} is a pin for light clients, not a genesis file", path.display())]
+    Pin {
+        /// The file.
+        path: PathBuf,
+    },
     /// The text is no JSON, or not the fields that belong there. The source says line and column.
     #[error("{}: {source}", path.display())]
     Json {

@@ -55,7 +55,8 @@ async fn answer<S: ProofSource>(State(source): State<Arc<S>>, uri: Uri) -> Respo
     let asked = uri.path().strip_prefix("/proof/").unwrap_or_default();
     let (status, kind, body) = match asked_for(asked, uri.query()) {
         None => {
-            let problem = "ask for finality[/HEIGHT], account/ID[?height=HEIGHT], receipt/TRANSACTION or key/SHARD\n";
+            let problem = "ask for finality[/HEIGHT], account/ID[?height=HEIGHT], receipt/TRANSACTION or key/SHARD; \
+                           an id has 64 hexadecimal digits, without 0x\n";
             (StatusCode::BAD_REQUEST, TEXT, problem.into())
         }
         Some(request) => match in_time(source.proof(request)).await {
