@@ -262,11 +262,15 @@ pub(crate) struct RunArgs {
     /// enrols at `enrol_at` and waits for the committee's next turn.
     #[arg(long)]
     pub(crate) lost_disk: bool,
-    /// Only where so many members have started with --lost-disk that the chain stands: the round is the one that `quorate status` says
-    /// this validator waits for. It asks all other members, and proposes above the blocks that they show of it. If one of them hides a
+    /// Only where so many members have started with --lost-disk, or are gone, that the chain stands: the round is the one that `quorate
+    /// status` says this validator waits for. It asks all other members, and proposes above the blocks that they show of it. If one of them hides a
     /// block, this validator signs a round twice, and is convicted.
     #[arg(long, value_name = "ROUND", conflicts_with = "lost_disk")]
     pub(crate) lift_bound: Option<u64>,
+    /// With --lift-bound: how many members cannot answer before the chain goes on, since they have lost their shares or are gone for
+    /// good. If one of them shows a block later that this validator has forgotten, it is convicted.
+    #[arg(long, value_name = "COUNT", requires = "lift_bound")]
+    pub(crate) members_gone: Option<u16>,
     /// While the committee does without this validator, wait for one that has it, instead of stopping.
     #[arg(long)]
     pub(crate) stand_by: bool,

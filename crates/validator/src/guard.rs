@@ -21,7 +21,8 @@
 //!
 //! **A bound that is lifted.** If more members are lost than the quorum can miss, each waits for a round that the rest cannot reach. No rule
 //! is safe then: the last block of each may be with a liar alone. Their operators can take that risk. Such a validator is lost again,
-//! hears *all* others, and proposes above the rounds that they hold from it, and in none that they have left.
+//! hears *all* others, and proposes above the rounds that they hold from it, and in none that they have left. If members are gone for
+//! good, q others may never answer, so that there is no bound at all: the operator says how many it is to do without.
 //!
 //! A vote needs no such care: the share over a height's header is the only one that execution can lead to, whatever was
 //! forgotten. Being lost, and the bound once it is known, are records of the log: a crash in between changes nothing.
@@ -38,6 +39,19 @@ pub struct Greeting {
     pub round: Round,
 }
 
+/// Why [`Validator::lift_bound`](crate::Validator::lift_bound) has changed nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unlifted {
+    /// It waits for no round, or has only just learned of a loss.
+    NoBound,
+    /// It waits for this round, not for the one that is named.
+    Other(Round),
+    /// It waits for answers, and nobody is said to be gone.
+    NoneGone,
+    /// Without so many there is no quorum: at most these can be gone.
+    TooManyGone(usize),
+}
+
 /// Keeps proposals back until it is known that they repeat none.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Guard {
@@ -46,7 +60,7 @@ pub(crate) struct Guard {
     own: Round,
     lost: bool,
     open: bool,
-    /// While a bound is lifted: how many others there are.
+    /// While a bound is lifted: how many others there are that are not gone.
     believes: Option<usize>,
     /// The latest of every peer since the start.
     greetings: SortedMap<ValidatorIndex, Greeting>,
@@ -71,6 +85,16 @@ impl Guard {
 
     pub(crate) const fn is_lost(&self) -> bool {
         self.lost
+    }
+
+    /// Whether it is lost, and waits for the greetings of a quorum of others.
+    pub(crate) const fn lacks_bound(&self) -> bool {
+        self.lost && !self.open && self.believes.is_none()
+    }
+
+    /// How many members may be gone, of a committee of this size, while the rest make a quorum.
+    pub(crate) const fn can_miss(&self, members: usize) -> usize {
+        members - self.quorum
     }
 
     /// How many greetings it takes to open. Once it is open, as many others make a quorum with this validator.

@@ -41,7 +41,7 @@ pub use bls::{BlsCryptography, KeyError};
 pub use carried::Carried;
 pub use cryptography::{Cryptography, ProposalError};
 pub use finality::{FINALITY_WINDOW, FinalityStatus};
-pub use guard::Greeting;
+pub use guard::{Greeting, Unlifted};
 pub use job::{Job, Verdicts, Verification};
 pub use pool::{Pool, PoolFull, PoolLimits, Taken};
 pub use quorate_consensus::{InventoryPart, Proposal};

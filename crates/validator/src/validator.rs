@@ -9,7 +9,7 @@ use quorate_types::{
 };
 
 use crate::finality::{Finality, FinalityStatus};
-use crate::guard::Guard;
+use crate::guard::{Guard, Unlifted};
 use crate::job::Job;
 use crate::lag::{self, Lag};
 use crate::own_blocks::OwnBlocks;
@@ -193,18 +193,40 @@ impl Validator {
         }
     }
 
-    /// After the last record: the operator says that the chain stands, since too many members wait for it to pass their bounds. Whether
-    /// `round` is the bound of a loss which this validator still waits for. If so it is found anew, by the blocks that all others show.
-    pub fn lift_bound(&mut self, round: Round) -> bool {
-        let is_bound =
-            round == self.consensus.proposed_past() && round == self.own_blocks.doubtful();
-        let waits = round > self.logged && !self.told_lost && !self.guard.is_lost();
-        let lifts = self.recovering && is_bound && waits;
-        if lifts {
-            self.consensus.lift_past(self.logged);
-            self.guard.lift_bound(self.logged, self.members - 1);
+    /// After the last record: the operator says that the chain stands, since too many members are lost, or `gone`. `round` must be the
+    /// bound of a loss which this validator still waits for, or [`Validator::unanswered_in`]: so a word that is repeated later does
+    /// nothing. The bound is then found anew, by the blocks that all others show but so many.
+    ///
+    /// # Errors
+    /// [`Unlifted`].
+    pub fn lift_bound(&mut self, round: Round, gone: usize) -> Result<(), Unlifted> {
+        if !self.recovering || self.told_lost {
+            return Err(Unlifted::NoBound);
         }
-        lifts
+        let (unanswered, past) = (self.unanswered_in(), self.consensus.proposed_past());
+        let waits = past == self.own_blocks.doubtful() && past > self.logged;
+        let bound = unanswered.or(waits.then_some(past));
+        let bound = bound.ok_or(Unlifted::NoBound)?;
+        let most = self.guard.can_miss(self.members);
+        if round != bound {
+            return Err(Unlifted::Other(bound));
+        }
+        if gone == 0 && unanswered.is_some() {
+            return Err(Unlifted::NoneGone);
+        }
+        if gone > most {
+            return Err(Unlifted::TooManyGone(most));
+        }
+        self.consensus.lift_past(self.logged);
+        self.guard.lift_bound(self.logged, self.members - 1 - gone);
+        Ok(())
+    }
+
+    /// While it is lost and too few others have answered for a bound: the highest round of which it has blocks of a quorum.
+    #[must_use]
+    pub fn unanswered_in(&self) -> Option<Round> {
+        let round = || self.consensus.status().quorum_round;
+        self.guard.lacks_bound().then(round)
     }
 
     /// Ends recovery: from now on blocks are proposed, fetched and signed for.

@@ -47,6 +47,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut how = StartOptions {
         lost_disk: args.lost_disk,
         lift_bound: args.lift_bound.map(Round),
+        members_gone: args.members_gone.unwrap_or(0),
         ..usual
     };
     let mut ports = Ports::default();

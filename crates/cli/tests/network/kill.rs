@@ -1,5 +1,8 @@
 //! kill -9: of one validator under load, and of all.
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
 use crate::committee::{Committee, ended, finished, until, usual};
 use crate::feeder::Feeder;
 
@@ -160,6 +163,38 @@ async fn another_member_may_stop_as_soon_as_one_that_lost_its_disk_is_ready() {
     committee.kill(0);
     let height = committee.highest(&[1, 2, 3]).await;
     committee.reach(&[1, 2, 3], height + 4).await;
+}
+
+/// Three shares are left, and one of those who have them cannot learn what it has forgotten.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_disk_beside_a_member_that_is_gone_ends_no_chain() {
+    let mut committee = Committee::start_paced(usual);
+    committee.reach(&ALL, 5).await;
+    committee.kill(3);
+    committee.kill(2);
+    std::fs::remove_dir_all(committee.path("validator-2/data")).unwrap();
+    committee.run_with(2, &["--lost-disk"]);
+    let admin = format!("http://{}", committee.listen(2).admin);
+    let round = || {
+        let status = finished(&["--json", "status", "--admin", &admin]);
+        let status: serde_json::Value = serde_json::from_slice(&status.stdout).ok()?;
+        let (_, round) = status["waits_for"].as_str()?.split_once("in round ")?;
+        Some(round.to_owned())
+    };
+    // As an operator would: until it has all that the others have, the round that it names goes stale.
+    let lifted = async || {
+        let Some(round) = round() else {
+            return committee.log(2).contains("the bound is lifted");
+        };
+        let pid = Pid::from_raw(committee.pid(2).try_into().unwrap());
+        kill(pid, Signal::SIGTERM).unwrap();
+        assert_eq!(ended(committee.take(2)).await, Some(0));
+        committee.run_with(2, &["--lift-bound", &round, "--members-gone", "1"]);
+        false
+    };
+    until("a bound that is lifted", String::new, lifted).await;
+    let height = committee.highest(&[0, 1]).await;
+    committee.reach(&[0, 1, 2], height + 20).await;
 }
 
 /// The highest round of validator 2's own blocks.

@@ -28,6 +28,11 @@ pub(crate) enum Wait {
         missing: usize,
         absent: usize,
     },
+    /// The others that are up would make a quorum with it, but it may have forgotten blocks, and needs one more of so many to tell.
+    Answer {
+        absent: usize,
+        round: u64,
+    },
     /// So many heights are certified that are not here.
     Heights(u64),
     /// Peers have not said yet which of its blocks they have.
@@ -46,6 +51,10 @@ impl fmt::Display for Wait {
             Self::Disk => f.write_str("room on the disk"),
             Self::Rival => f.write_str("another process with this identity to end"),
             Self::Peers { missing, absent } => write!(f, "{missing} of {absent} peers"),
+            Self::Answer { absent, round } => write!(
+                f,
+                "1 of {absent} peers, as after a lost disk, in round {round}"
+            ),
             Self::Heights(behind) => write!(f, "{behind} heights that others have certified"),
             Self::Word => f.write_str("peers to say which of its blocks they have"),
             Self::OwnBlock(round) => write!(
@@ -65,7 +74,9 @@ impl fmt::Display for Wait {
 pub(crate) struct Vitals {
     may_propose: AtomicBool,
     has_rejoined: AtomicBool,
-    /// The round up to which it makes no block.
+    /// Whether it is lost, and has no bound yet.
+    is_unanswered: AtomicBool,
+    /// The round up to which it makes no block; without a bound, the one that it has come to.
     bound: AtomicU64,
     /// The height that the log has brought back.
     replayed: AtomicU64,
@@ -84,6 +95,7 @@ impl Vitals {
         Self {
             may_propose: AtomicBool::new(false),
             has_rejoined: AtomicBool::new(false),
+            is_unanswered: AtomicBool::new(false),
             bound: AtomicU64::new(0),
             replayed: AtomicU64::new(0),
             others_needed: AtomicUsize::new(usize::from(committee.quorum()) - 1),
@@ -100,7 +112,10 @@ impl Vitals {
         let has_rejoined = validator.has_rejoined();
         self.has_rejoined.store(has_rejoined, Ordering::Relaxed);
         self.others_needed.store(needed, Ordering::Relaxed);
-        let bound = validator.consensus().proposed_past();
+        let unanswered = validator.unanswered_in();
+        self.is_unanswered
+            .store(unanswered.is_some(), Ordering::Relaxed);
+        let bound = unanswered.unwrap_or(validator.consensus().proposed_past());
         self.bound.store(bound.0, Ordering::Relaxed);
     }
 
@@ -171,13 +186,14 @@ impl Shared {
         let up = up.filter(|up| up.load(Ordering::Relaxed)).count();
         let needed = self.vitals.others_needed.load(Ordering::Relaxed);
         if up < needed {
+            let (missing, absent) = (needed - up, self.connected.len() - 1 - up);
             return Some(if self.rival.is_met() {
                 Wait::Rival
+            } else if missing == 1 && self.vitals.is_unanswered.load(Ordering::Relaxed) {
+                let round = self.vitals.bound.load(Ordering::Relaxed);
+                Wait::Answer { absent, round }
             } else {
-                Wait::Peers {
-                    missing: needed - up,
-                    absent: self.connected.len() - 1 - up,
-                }
+                Wait::Peers { missing, absent }
             });
         }
         let told = self.vitals.told(usize::from(self.committee.faults()));

@@ -12,7 +12,7 @@ use quorate_store::tables::Tables;
 use quorate_store::wal::{Position, RecordRef, Wal};
 use quorate_sync::Term;
 use quorate_types::{Block, Genesis, Round};
-use quorate_validator::{Effect, Input, Logged, Record, Resume, Validator};
+use quorate_validator::{Effect, Input, Logged, Record, Resume, Unlifted, Validator};
 
 use super::archive::{Archive, Restored, Seals};
 use super::error::NodeError;
@@ -129,13 +129,21 @@ pub(crate) fn run(
 }
 
 /// Does what `--lift-bound` says, if that can be meant.
-pub(crate) fn lift_bound(validator: &mut Validator, round: Round) {
-    if validator.lift_bound(round) {
-        tracing::warn!(%round, "the bound is lifted: this validator proposes above what all other members show of it");
-    } else {
-        let bound = validator.consensus().proposed_past();
-        tracing::warn!(%round, %bound, "no bound is lifted: give the one that this validator waits for, or take --lift-bound out");
-    }
+pub(crate) fn lift_bound(validator: &mut Validator, round: Round, gone: u16) {
+    let Err(unlifted) = validator.lift_bound(round, gone.into()) else {
+        return tracing::warn!(%round, gone, "the bound is lifted: this validator proposes above what all other members that are not gone show of it");
+    };
+    let why = match unlifted {
+        Unlifted::NoBound => "this validator waits for none: take --lift-bound out".into(),
+        Unlifted::Other(bound) => format!("if the chain stands, give --lift-bound {bound}"),
+        Unlifted::NoneGone => {
+            "too few members have answered: start them, or say with --members-gone how many never will".into()
+        }
+        Unlifted::TooManyGone(most) => {
+            format!("--members-gone counts members, and the quorum can miss {most}")
+        }
+    };
+    tracing::warn!(%round, "no bound is lifted: {why}");
 }
 
 struct Replay<'a> {

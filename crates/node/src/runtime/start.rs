@@ -275,7 +275,7 @@ impl Node {
         shared.convictions.send_replace(convictions);
         let mut recovered = recovery::run(&config, ledger, restored, &opened.wal, &shared, lost)?;
         if let Some(round) = how.lift_bound {
-            recovery::lift_bound(&mut recovered.validator, round);
+            recovery::lift_bound(&mut recovered.validator, round, how.members_gone);
         }
         shared.vitals.replayed(recovered.ledger.head().height);
         shared.metrics.show_executed(recovered.ledger.head());

@@ -1,5 +1,7 @@
 //! Validators whose log is older than they are.
 
+use quorate_validator::Unlifted;
+
 use super::*;
 
 /// Its blocks are all known to the others: `perform` would notice a second one of a round.
@@ -178,8 +180,9 @@ fn two_of_four_that_are_lost_stand_until_their_bounds_are_lifted() {
         assert!(validator.may_propose() && !validator.has_rejoined());
         let bound = validator.consensus().proposed_past();
         net.restart_told(at, &committee, false, |validator| {
-            assert!(!validator.lift_bound(bound.forward(1)), "another round");
-            assert!(validator.lift_bound(bound));
+            let refused = validator.lift_bound(bound.forward(1), 0);
+            assert_eq!(refused, Err(Unlifted::Other(bound)));
+            validator.lift_bound(bound, 0).unwrap();
         });
     }
     for at in [2, 3] {
@@ -190,9 +193,64 @@ fn two_of_four_that_are_lost_stand_until_their_bounds_are_lifted() {
     // A flag that is left in does nothing: the other bound has passed, and the last own block is none.
     let own = net.members[2].validator.consensus().proposed_past();
     net.restart_told(2, &committee, false, |validator| {
-        assert!((1..=own.0).all(|round| !validator.lift_bound(Round(round))));
+        assert!((1..=own.0).all(|round| validator.lift_bound(Round(round), 0).is_err()));
     });
     net.greet(2);
     net.stream_finality_again(2);
     net.run_until(Height(40));
+}
+
+/// Member 3 never answers, so member 2 finds no bound. `perform` would notice a second block of a round.
+#[test]
+fn one_that_is_lost_beside_one_that_is_gone_goes_on_by_its_operators_word() {
+    let (committee, keys) = committee();
+    for is_log_lost in [false, true] {
+        let mut net = net(&committee, &keys);
+        net.run_until(Height(8));
+        net.away = Some(3);
+        let pass = |net: &mut Net<'_>| (0..3_000).for_each(|_| net.advance());
+        let reconnect = |net: &mut Net<'_>, others: &[u16]| {
+            net.stream_blocks_again(2);
+            net.stream_finality_again(2);
+            pass(net);
+            net.greet(2);
+            net.queue.retain(
+                |(_, input)| !matches!(input, Input::Greeting { from, .. } if !others.contains(&from.0)),
+            );
+            pass(net);
+        };
+        if is_log_lost {
+            net.members[2].log.clear();
+        }
+        net.restart_with(2, &committee, true);
+        reconnect(&mut net, &[0, 1]);
+        let round = net.members[2].validator.unanswered_in().unwrap();
+        let height = net.members[0].head.height;
+
+        net.restart_told(2, &committee, false, |validator| {
+            for (named, gone, refusal) in [
+                (round.back(1), 1, Unlifted::Other(round)),
+                (round, 0, Unlifted::NoneGone),
+                (round, 2, Unlifted::TooManyGone(1)),
+            ] {
+                assert_eq!(validator.lift_bound(named, gone), Err(refusal));
+            }
+            validator.lift_bound(round, 1).unwrap();
+        });
+        reconnect(&mut net, &[0]);
+        assert_eq!(net.members[0].head.height, height, "all others must answer");
+        reconnect(&mut net, &[1]);
+        let later = Height(height.0 + 3);
+        assert!(net.members[2].certificates.contains_key(&later));
+
+        // A word that is left in does nothing, also after another loss.
+        net.restart_told(2, &committee, false, |validator| {
+            assert_eq!(validator.lift_bound(round, 1), Err(Unlifted::NoBound));
+        });
+        net.restart_with(2, &committee, true);
+        net.restart_told(2, &committee, false, |validator| {
+            let refused = validator.lift_bound(round, 1);
+            assert!(matches!(refused, Err(Unlifted::Other(_))), "{refused:?}");
+        });
+    }
 }

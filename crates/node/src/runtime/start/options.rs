@@ -12,6 +12,8 @@ pub struct StartOptions {
     pub lost_disk: bool,
     /// See [`Validator::lift_bound`](quorate_validator::Validator::lift_bound).
     pub lift_bound: Option<Round>,
+    /// With `lift_bound`: how many members will never answer.
+    pub members_gone: u16,
     /// Whether the mark beside the share's key store is heeded and written: see [`StartedError`](crate::started::StartedError).
     /// Not for shares that never were in a file.
     pub marked: bool,
