@@ -69,6 +69,8 @@ struct Proposer {
     last: Option<BlockRef>,
     /// No block is proposed at this round or below: there is one, or may be.
     past: Round,
+    /// The next block is of the round above that, also if lower ones are undecided.
+    skips: bool,
     /// The round of a proposal that is not answered yet.
     outstanding: Option<Round>,
     last_proposal: Option<Timestamp>,
@@ -189,8 +191,9 @@ impl Consensus {
     }
 
     /// Takes [`Consensus::propose_past`] back, down to the round of the last own block. A block that was sent above it may be repeated.
+    /// The next block does not wait until the rounds are decided that it is given anew: that may take this very block.
     pub const fn lift_past(&mut self, own: Round) {
-        self.proposer.past = own;
+        (self.proposer.past, self.proposer.skips) = (own, true);
     }
 
     /// Whether proposals are held back: for a validator that does not know yet what it proposed before a restart. A

@@ -42,8 +42,10 @@ pub struct Greeting {
 /// Why [`Validator::lift_bound`](crate::Validator::lift_bound) has changed nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unlifted {
-    /// It waits for no round, or has only just learned of a loss.
+    /// It waits for no round.
     NoBound,
+    /// This very start has learned of a loss, which the operator may not know of.
+    JustLost,
     /// It waits for this round, not for the one that is named.
     Other(Round),
     /// It waits for answers, and nobody is said to be gone.

@@ -200,13 +200,13 @@ impl Validator {
     /// # Errors
     /// [`Unlifted`].
     pub fn lift_bound(&mut self, round: Round, gone: usize) -> Result<(), Unlifted> {
-        if !self.recovering || self.told_lost {
-            return Err(Unlifted::NoBound);
+        if self.told_lost {
+            return Err(Unlifted::JustLost);
         }
         let (unanswered, past) = (self.unanswered_in(), self.consensus.proposed_past());
         let waits = past == self.own_blocks.doubtful() && past > self.logged;
         let bound = unanswered.or(waits.then_some(past));
-        let bound = bound.ok_or(Unlifted::NoBound)?;
+        let bound = bound.filter(|_| self.recovering).ok_or(Unlifted::NoBound)?;
         let most = self.guard.can_miss(self.members);
         if round != bound {
             return Err(Unlifted::Other(bound));

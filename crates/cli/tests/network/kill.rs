@@ -170,8 +170,10 @@ async fn another_member_may_stop_as_soon_as_one_that_lost_its_disk_is_ready() {
 async fn a_lost_disk_beside_a_member_that_is_gone_ends_no_chain() {
     let mut committee = Committee::start_paced(usual);
     committee.reach(&ALL, 5).await;
-    committee.kill(3);
     committee.kill(2);
+    let height = committee.highest(&[0, 1, 3]).await;
+    committee.reach(&[0, 1, 3], height + 5).await;
+    committee.kill(3);
     std::fs::remove_dir_all(committee.path("validator-2/data")).unwrap();
     committee.run_with(2, &["--lost-disk"]);
     let admin = format!("http://{}", committee.listen(2).admin);
@@ -195,6 +197,10 @@ async fn a_lost_disk_beside_a_member_that_is_gone_ends_no_chain() {
     until("a bound that is lifted", String::new, lifted).await;
     let height = committee.highest(&[0, 1]).await;
     committee.reach(&[0, 1, 2], height + 20).await;
+    // It has every block that the lost disk had signed.
+    committee.run(3);
+    committee.reach(&ALL, height + 30).await;
+    committee.require_no_evidence().await;
 }
 
 /// The highest round of validator 2's own blocks.

@@ -6,7 +6,8 @@
 //! - Never twice: it is above o, and above every round at which a peer ever showed an own block or the driver says
 //!   that there may be one.
 //! - Rounds o+1 to u-1 are left out only when u > o + 1, and then every slot of theirs that leads is decided, since all
-//!   below u are (AG3). What decides about a slot at u stands above it, and none of that is withheld.
+//!   below u are (AG3). What decides about a slot at u stands above it, and none of that is withheld. The one
+//!   exception is the first block after [`Consensus::lift_past`].
 //! - It never waits for ever. If o + 1 >= u, the own block at o is there, and round o has, or will have, a quorum, as
 //!   others are no further behind than that or are ahead; if u > o + 1, round u - 1 is decided, which takes a
 //!   quorum of blocks two rounds above it at least, all of whose ancestors are held, and so a quorum at u - 1. A node
@@ -43,6 +44,7 @@ impl Consensus {
             return;
         }
         self.proposer.outstanding = Some(round);
+        self.proposer.skips = false;
         self.proposer.last_proposal = Some(self.now);
         if self.has_all(round.back(1)) {
             self.proposer.in_vain = 0;
@@ -59,7 +61,10 @@ impl Consensus {
     /// The next own round, if nothing but time is missing, and from when.
     pub(super) fn next_proposal(&self) -> Option<(Timestamp, Round)> {
         let undecided = self.committer.next_round();
-        let round = self.round().next().max(undecided);
+        let mut round = self.round().next().max(undecided);
+        if self.proposer.skips {
+            round = round.max(self.proposer.past.next());
+        }
         let bound = undecided.forward(self.options.undecided_rounds_max);
         let quorum = self.committee.quorum();
         let allowed = !self.proposer.held_back

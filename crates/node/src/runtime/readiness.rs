@@ -187,9 +187,10 @@ impl Shared {
         let needed = self.vitals.others_needed.load(Ordering::Relaxed);
         if up < needed {
             let (missing, absent) = (needed - up, self.connected.len() - 1 - up);
+            let is_unanswered = self.vitals.is_unanswered.load(Ordering::Relaxed);
             return Some(if self.rival.is_met() {
                 Wait::Rival
-            } else if missing == 1 && self.vitals.is_unanswered.load(Ordering::Relaxed) {
+            } else if is_unanswered && missing == 1 && absent > 0 {
                 let round = self.vitals.bound.load(Ordering::Relaxed);
                 Wait::Answer { absent, round }
             } else {

@@ -135,6 +135,9 @@ pub(crate) fn lift_bound(validator: &mut Validator, round: Round, gone: u16) {
     };
     let why = match unlifted {
         Unlifted::NoBound => "this validator waits for none: take --lift-bound out".into(),
+        Unlifted::JustLost => {
+            "this start has found that the store is not the newest: `quorate status` says what it waits for".into()
+        }
         Unlifted::Other(bound) => format!("if the chain stands, give --lift-bound {bound}"),
         Unlifted::NoneGone => {
             "too few members have answered: start them, or say with --members-gone how many never will".into()

@@ -204,11 +204,16 @@ fn two_of_four_that_are_lost_stand_until_their_bounds_are_lifted() {
 #[test]
 fn one_that_is_lost_beside_one_that_is_gone_goes_on_by_its_operators_word() {
     let (committee, keys) = committee();
-    for is_log_lost in [false, true] {
+    for (is_log_lost, is_behind) in [(false, false), (true, false), (false, true), (true, true)] {
         let mut net = net(&committee, &keys);
         net.run_until(Height(8));
-        net.away = Some(3);
         let pass = |net: &mut Net<'_>| (0..3_000).for_each(|_| net.advance());
+        // The others go on without it, so that the newest rounds are undecided and have no block of it.
+        net.away = Some(2);
+        while is_behind && net.members[0].head.height < Height(20) {
+            net.advance();
+        }
+        net.away = Some(3);
         let reconnect = |net: &mut Net<'_>, others: &[u16]| {
             net.stream_blocks_again(2);
             net.stream_finality_again(2);
