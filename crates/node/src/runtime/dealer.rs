@@ -54,10 +54,25 @@ pub(crate) struct Dealer {
     /// When each thing was last said.
     said: PagedMap<Said, Height>,
     /// What people were last told.
-    told: Option<String>,
+    told: Told,
     /// The same, of the shards' turns, on a beacon's chain.
-    turn: String,
+    turn: Told,
+    /// The same, of what keeps this validator from doing its part.
+    trouble: Told,
     begun: bool,
+}
+
+/// The last line of the log on one topic. Stories of two topics that shared one would be told by turns, at each height.
+#[derive(Default)]
+struct Told(String);
+
+impl Told {
+    fn tell(&mut self, story: String) {
+        if self.0 != story {
+            tracing::info!("{story}");
+            self.0 = story;
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,7 +94,9 @@ pub(crate) async fn run(mut dealer: Dealer, stop: CancellationToken) {
     loop {
         let looked = tasks::blocking(move || {
             if let Err(error) = dealer.step() {
-                dealer.tell(format!("the change of the committee: {error}"));
+                dealer
+                    .trouble
+                    .tell(format!("the change of the committee: {error}"));
             }
             dealer
         });
@@ -115,25 +132,11 @@ impl Dealer {
             keys: None,
             enrolled: None,
             said: PagedMap::new(),
-            told: None,
-            turn: String::new(),
+            told: Told::default(),
+            turn: Told::default(),
+            trouble: Told::default(),
             begun: false,
         })
-    }
-
-    fn tell(&mut self, story: String) {
-        if self.told.as_ref() != Some(&story) {
-            tracing::info!("{story}");
-            self.told = Some(story);
-        }
-    }
-
-    /// Where the beacon's turn is, if this is its chain.
-    fn tell_turn(&mut self, story: String) {
-        if self.turn != story {
-            tracing::info!("{story}");
-            self.turn = story;
-        }
     }
 
     #[inline]
@@ -177,7 +180,7 @@ impl Dealer {
             self.begun = true;
         }
         if let Some(story) = self.shared.beacon.as_ref().and_then(BeaconDesk::turn) {
-            self.tell_turn(story);
+            self.turn.tell(story);
         }
         let Some(progress) = progress(&state) else {
             return Ok(());
@@ -276,7 +279,7 @@ impl Dealer {
         let dealing = match dealings.dealing(&ceremony) {
             Some(dealing) => dealing,
             None if part > 0 => {
-                self.tell(
+                self.trouble.tell(
                     "the dealing that this validator has begun with is lost: another member deals"
                         .into(),
                 );
@@ -347,7 +350,7 @@ impl Dealer {
             Some(share) => share,
             None => {
                 let Some(secret) = self.kept.encryption(&seat.encryption_key)? else {
-                    self.tell("what opens this validator's next share is lost: it gets one with the next ceremony".into());
+                    self.trouble.tell("what opens this validator's next share is lost: it gets one with the next ceremony".into());
                     return Ok(None);
                 };
                 let Some(share) = share_of(case, ceremony, state, &secret, member) else {
@@ -457,7 +460,7 @@ impl Dealer {
         let missing = seats.seats.iter().filter(|seat| !enrolled(seat));
         let missing: Vec<String> = missing.map(ToString::to_string).collect();
         if !missing.is_empty() {
-            self.tell(format!(
+            self.told.tell(format!(
                 "of those whom this member names for epoch {}, not enrolled yet: {}",
                 progress.epoch,
                 missing.join(", ")
@@ -496,6 +499,6 @@ impl Dealer {
         if ceremony.made.is_some() {
             story.push_str("; the new keys are there");
         }
-        self.tell(story);
+        self.told.tell(story);
     }
 }
