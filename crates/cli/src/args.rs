@@ -263,8 +263,8 @@ pub(crate) struct RunArgs {
     #[arg(long)]
     pub(crate) lost_disk: bool,
     /// Only where so many members have started with --lost-disk, or are gone, that the chain stands: the round is the one that `quorate
-    /// status` says this validator waits for. It asks all other members, and proposes above the blocks that they show of it. If one of them hides a
-    /// block, this validator signs a round twice, and is convicted.
+    /// status` says this validator waits for. It asks all other members, and proposes above the blocks that they show of it. If one of
+    /// them hides a block, this validator signs a round twice, and is convicted.
     #[arg(long, value_name = "ROUND", conflicts_with = "lost_disk")]
     pub(crate) lift_bound: Option<u64>,
     /// With --lift-bound: how many members cannot answer before the chain goes on, since they have lost their shares or are gone for

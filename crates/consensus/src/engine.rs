@@ -191,7 +191,7 @@ impl Consensus {
     }
 
     /// Takes [`Consensus::propose_past`] back, down to the round of the last own block. A block that was sent above it may be repeated.
-    /// The next block does not wait until the rounds are decided that it is given anew: that may take this very block.
+    /// The next block skips the rounds that are ruled out afterwards, decided or not: deciding them may take this very block.
     pub const fn lift_past(&mut self, own: Round) {
         (self.proposer.past, self.proposer.skips) = (own, true);
     }

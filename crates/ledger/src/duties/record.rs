@@ -71,7 +71,7 @@ pub(crate) const ENROLLED_MAX: u16 = COMMITTEE_MAX + COMMITTEE_MAX / 3;
 
 /// How long a term, or a ceremony in it, must be past for members to count as away that have not enrolled since: their keys of before serve
 /// again.
-pub(super) const AWAY_AFTER: u64 = 2_000;
+pub const AWAY_AFTER: u64 = 2_000;
 
 /// How many heights an enrolment stands before another one can take its place, unless a ceremony has used it.
 pub(super) const ENROLLED_FOR: u64 = 100;

@@ -3,9 +3,9 @@
 
 use std::sync::Mutex;
 
-use quorate_beacon::NextSeats;
-use quorate_ledger::duties::record::Progress;
-use quorate_types::IdentityKey;
+use quorate_beacon::{DrawnSeats, NextSeats};
+use quorate_ledger::duties::record::{AWAY_AFTER, Progress};
+use quorate_types::{Height, IdentityKey};
 
 use crate::carrier::Told;
 
@@ -34,6 +34,9 @@ pub(super) fn named(told: &Told, progress: &Progress) -> Option<NextSeats> {
     }
     let sitting = progress.sitting.iter().map(|sitter| sitter.identity);
     let sitting: Vec<IdentityKey> = sitting.collect();
+    if let Some(alone) = put_off(drawn, told.height, progress, &sitting) {
+        return Some(alone);
+    }
     if let Some(ceremony) = &progress.ceremony {
         // Who comes late does not stop it.
         let seats = ceremony.seats.iter().map(|seat| seat.identity);
@@ -55,11 +58,32 @@ pub(super) fn named(told: &Told, progress: &Progress) -> Option<NextSeats> {
     drawn.next(&sitting, |newcomer| waits || enrolled(newcomer))
 }
 
+/// The committee without newcomers, if those who stay are too few to seat any: `docs/adr/0067-a-draw-that-cannot-sit-is-put-off.md`.
+fn put_off(
+    drawn: &DrawnSeats,
+    at_beacon: Height,
+    progress: &Progress,
+    sitting: &[IdentityKey],
+) -> Option<NextSeats> {
+    let is_long_ago = |then: Height, now: Height| now.0 >= then.0.saturating_add(AWAY_AFTER);
+    if !is_long_ago(drawn.until, at_beacon) {
+        return None;
+    }
+    let has_enrolled = |member: &IdentityKey| {
+        let mut enrolled = progress.enrolled.0.iter();
+        enrolled.any(|known| known.seat.identity == *member)
+    };
+    let alone = drawn.next(sitting, |_| false);
+    alone.filter(|alone| match &progress.ceremony {
+        Some(ceremony) => !ceremony.is_over() && is_long_ago(ceremony.began, progress.height),
+        None => alone.seats.iter().all(has_enrolled),
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use quorate_beacon::DrawnSeats;
     use quorate_ledger::duties::record::{Ceremony, Enrolled, Enrolments, Makers, Seat, Sitter};
-    use quorate_types::{CeremonyId, EncryptionKey, Epoch, Height, ShardId};
+    use quorate_types::{CeremonyId, EncryptionKey, Epoch, ShardId};
 
     use super::*;
 
@@ -95,6 +119,20 @@ mod tests {
             enrolled: Enrolments(enrolled.collect()),
             ceremony: None,
             record: None,
+        }
+    }
+
+    fn ceremony(seats: [u8; 4]) -> Ceremony {
+        Ceremony {
+            epoch: Epoch(4),
+            id: CeremonyId([0; 32]),
+            began: Height(40),
+            makers: Makers::Next,
+            quorum: 3,
+            seats: seats.map(seat).to_vec(),
+            dealings: Vec::new(),
+            made: None,
+            ready: Vec::new(),
         }
     }
 
@@ -139,20 +177,34 @@ mod tests {
 
         // Once the ceremony has begun without somebody, it goes on.
         let mut begun = progress(&sitting, &[5]);
-        begun.ceremony = Some(Ceremony {
-            epoch: Epoch(4),
-            id: CeremonyId([0; 32]),
-            began: Height(40),
-            makers: Makers::Next,
-            quorum: 3,
-            seats: [1, 2, 3, 4].map(seat).to_vec(),
-            dealings: Vec::new(),
-            made: None,
-            ready: Vec::new(),
-        });
+        begun.ceremony = Some(ceremony([1, 2, 3, 4]));
         assert_eq!(names(&late, &begun), [1, 2, 3, 4]);
         // But not with others than were drawn.
         begun.ceremony.as_mut().unwrap().seats[0] = seat(9);
         assert_eq!(names(&late, &begun), [1, 2, 3, 5]);
+    }
+
+    #[test]
+    fn a_ceremony_that_does_not_end_gives_way_to_one_without_newcomers() {
+        let (alone, drawn) = ([1, 2, 3, 4], [1, 2, 3, 5]);
+        let [late, overdue] = [99, 100].map(|height| told(height + AWAY_AFTER, 4, &drawn));
+        let mut stuck = progress(&alone, &[1, 2, 3, 4, 5]);
+        stuck.ceremony = Some(ceremony(drawn));
+        stuck.height = Height(39 + AWAY_AFTER);
+        assert_eq!(names(&overdue, &stuck), drawn);
+        stuck.height = Height(40 + AWAY_AFTER);
+        assert_eq!(names(&late, &stuck), drawn);
+        assert_eq!(names(&overdue, &stuck), alone);
+        // One that is over waits for the record alone.
+        stuck.ceremony.as_mut().unwrap().quorum = 0;
+        let seats = overdue.seats.as_ref().unwrap();
+        assert!(put_off(seats, overdue.height, &stuck, &alone.map(key)).is_none());
+
+        // The first word gives it up, and those who look later say the same.
+        stuck.ceremony = None;
+        stuck.enrolled.0[0].spent = true;
+        assert_eq!(names(&overdue, &stuck), alone);
+        // A dead member has no key to go on with, and its successor comes late.
+        assert_eq!(names(&overdue, &progress(&alone, &[1, 2, 3, 5])), drawn);
     }
 }
