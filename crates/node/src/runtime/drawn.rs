@@ -66,7 +66,13 @@ fn put_off(
     sitting: &[IdentityKey],
 ) -> Option<NextSeats> {
     let is_long_ago = |then: Height, now: Height| now.0 >= then.0.saturating_add(AWAY_AFTER);
-    if !is_long_ago(drawn.until, at_beacon) {
+    let mut ceremony = progress.ceremony.iter();
+    let is_stuck = ceremony.all(|it| !it.is_over() && is_long_ago(it.began, progress.height));
+    if !is_stuck || !is_long_ago(drawn.until, at_beacon) {
+        return None;
+    }
+    let planned = drawn.next(sitting, |_| true)?;
+    if !drawn.members.iter().all(|it| planned.seats.contains(it)) {
         return None;
     }
     let has_enrolled = |member: &IdentityKey| {
@@ -74,10 +80,7 @@ fn put_off(
         enrolled.any(|known| known.seat.identity == *member)
     };
     let alone = drawn.next(sitting, |_| false);
-    alone.filter(|alone| match &progress.ceremony {
-        Some(ceremony) => !ceremony.is_over() && is_long_ago(ceremony.began, progress.height),
-        None => alone.seats.iter().all(has_enrolled),
-    })
+    alone.filter(|alone| alone.seats.iter().all(has_enrolled))
 }
 
 #[cfg(test)]
@@ -195,6 +198,13 @@ mod tests {
         stuck.height = Height(40 + AWAY_AFTER);
         assert_eq!(names(&late, &stuck), drawn);
         assert_eq!(names(&overdue, &stuck), alone);
+        // Without a key of the member that is to leave no other ceremony could begin.
+        let leaver = stuck.enrolled.0.remove(3);
+        assert_eq!(names(&overdue, &stuck), drawn);
+        stuck.enrolled.0.push(leaver);
+        // Of two newcomers one comes in this turn, and nobody is to choose which.
+        let two = told(100 + AWAY_AFTER, 4, &[1, 2, 5, 6]);
+        assert_eq!(names(&two, &stuck), drawn);
         // One that is over waits for the record alone.
         stuck.ceremony.as_mut().unwrap().quorum = 0;
         let seats = overdue.seats.as_ref().unwrap();
