@@ -148,6 +148,31 @@ fn each_committee_has_a_key_of_its_own_from_the_record_on_that_names_it() {
 }
 
 #[test]
+fn a_member_that_is_to_leave_enrols_late_and_can_stay() {
+    let (mut world, _) = drawn(76);
+    let (sitting, joins) = (world.seats(), world.outsider());
+    world.all_name(&[&sitting[..3], &[joins]].concat());
+    let enrol = Duty::Enrol(world.enrol(joins));
+    assert_eq!(world.order(0, &[enrol]), [None]);
+    assert!(world.run_once(&[0, 1, 2]).is_none());
+    let begun = world.ceremony().unwrap().id;
+
+    // Member 2 falls silent, and member 3 comes: the ceremony stays what it is, and cannot end.
+    for _ in 0..10 {
+        assert!(world.run_once(&[0, 1, 3]).is_none());
+    }
+    let progress = quorate_ledger::duties::progress(&world.state()).unwrap();
+    assert_eq!(progress.ceremony.unwrap().id, begun);
+    let mut enrolled = progress.enrolled.0.iter();
+    assert!(enrolled.any(|it| it.seat.identity == sitting[3]));
+    assert!(world.owes(3).is_empty(), "it enrols once");
+
+    world.all_name(&sitting);
+    let next = prepare(&mut world, &[0, 1, 2, 3]);
+    assert!(next.index_of(&sitting[3]).is_some());
+}
+
+#[test]
 fn a_committee_that_has_its_key_is_not_replaced() {
     let (mut world, beacon) = drawn(77);
     let seats = world.seats();
