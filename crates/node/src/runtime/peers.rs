@@ -80,7 +80,7 @@ struct Reading {
 /// Why a stream ended.
 #[derive(Debug, thiserror::Error)]
 enum StreamError {
-    #[error("{0}")]
+    #[error("{}", told(.0))]
     Status(#[from] Box<tonic::Status>),
     #[error("timed out")]
     Timeout(#[from] Elapsed),
@@ -97,6 +97,14 @@ enum StreamError {
     Resubscribe,
     #[error("the core has stopped")]
     Stopped,
+}
+
+/// For the table of peers. Whoever stands by has no service for a committee, and gRPC calls that unimplemented.
+fn told(status: &tonic::Status) -> String {
+    match status.code() {
+        tonic::Code::Unimplemented => "it answers, and takes no part: it stands by".to_owned(),
+        _ => status.to_string(),
+    }
 }
 
 impl From<CoreStopped> for StreamError {

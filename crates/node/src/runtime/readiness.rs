@@ -158,6 +158,14 @@ impl Vitals {
         let is_known = first.len() >= self.others_needed.load(Ordering::Relaxed);
         is_known.then(|| honest(first, faults).max(self.replayed.load(Ordering::Relaxed)))
     }
+
+    /// What it waits for until it is past the height that it owes: up to there, heights come on a chain that stands as well.
+    fn short_of(&self, faults: usize, certified: Height) -> Option<Wait> {
+        match self.owed(faults)?.checked_sub(certified.0)? {
+            0 => Some(Wait::FirstHeight),
+            lacks => Some(Wait::Heights(lacks)),
+        }
+    }
 }
 
 /// The highest of these heights that so many liars cannot have made up.
@@ -219,9 +227,8 @@ impl Shared {
         if silent > most {
             return Some(Wait::NextHeight(silent / 1_000_000));
         }
-        let owed = self.vitals.owed(usize::from(self.committee.faults()));
-        let lacks = owed.unwrap_or(0).saturating_sub(self.archive.certified().0);
-        (lacks > 0).then_some(Wait::Heights(lacks))
+        let faults = usize::from(self.committee.faults());
+        self.vitals.short_of(faults, self.archive.certified())
     }
 }
 
@@ -231,15 +238,29 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn one_liar_tells_nobody_that_it_is_behind() {
+    fn of_four() -> Vitals {
         let members = (1..=4).map(|seed| Member {
             identity: IdentityKey([seed; 32]),
             share_key: ThresholdKey([seed; 96]),
         });
         let (chain, group) = (ChainId([1; 32]), ThresholdKey([0; 96]));
         let committee = Committee::new(chain, ShardId(0), Epoch(0), None, group, members.collect());
-        let vitals = Vitals::new(&committee.unwrap());
+        Vitals::new(&committee.unwrap())
+    }
+
+    #[test]
+    fn heights_from_before_the_start_do_not_show_that_the_chain_goes_on() {
+        let vitals = of_four();
+        vitals.tell(ValidatorIndex(1), Height(60));
+        vitals.tell(ValidatorIndex(2), Height(60));
+        let waits = [58, 60, 61].map(|certified| vitals.short_of(1, Height(certified)));
+        let (lacks, stands) = (Wait::Heights(2), Wait::FirstHeight);
+        assert_eq!(waits, [Some(lacks), Some(stands), None]);
+    }
+
+    #[test]
+    fn one_liar_tells_nobody_that_it_is_behind() {
+        let vitals = of_four();
         vitals.tell(ValidatorIndex(1), Height(u64::MAX));
         assert_eq!(vitals.told(1), 0);
         assert_eq!(vitals.owed(1), None);
