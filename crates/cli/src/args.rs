@@ -38,7 +38,7 @@ use quorate_testbed::settle::SettleCommand;
 use quorate_testbed::sim::SimArgs;
 use quorate_types::{AccountId, Height, IdentityKey, RulesNumber, ThresholdKey};
 
-pub(crate) use atomic::{AtomicCommand, AtomicFile, AtomicHanding};
+pub(crate) use atomic::{AtomicCommand, AtomicFile, AtomicHanding, AtomicPayees};
 pub(crate) use ceremony::{
     AbandonArgs, CeremonyCommand, DealArgs, EnrolArgs, EraseArgs, EraseOldArgs, EvidenceCommand,
     FinishArgs, JoinArgs, NewArgs, OrderArgs, ProveArgs, ReadyArgs, RecoverArgs, ReshareCommand,

@@ -1,6 +1,7 @@
 //! `quorate atomic`: several owners agree on a file, each signs it, and anybody who pays in it hands it in.
 
 mod file;
+mod payees;
 mod shown;
 
 use std::collections::BTreeMap;
@@ -27,7 +28,7 @@ use quorate_types::{
     DomainTag, Encode, Epoch, IdentityKey, IdentitySignature, Network as Facts, ShardId,
 };
 
-use crate::args::{AtomicCommand, AtomicFile, AtomicHanding, Wait};
+use crate::args::{AtomicCommand, AtomicFile, AtomicHanding, AtomicPayees, Wait};
 use crate::commands::transaction::{self, Order};
 use file::{File, is_decided_by_market};
 use shown::{Shown, Standing};
@@ -58,7 +59,9 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
             output::print(json, &shown, Shown::text)?;
             Ok(())
         }
-        AtomicCommand::Submit(handing) => submit(&handing, endpoint, json).await,
+        AtomicCommand::Submit { handing, payees } => {
+            submit(&handing, &payees, endpoint, json).await
+        }
         AtomicCommand::Cancel(handing) => cancel(&handing, endpoint, json).await,
         AtomicCommand::Show { file } => show(&file, endpoint, json).await,
     }
@@ -137,7 +140,12 @@ fn genesis_of(handing: &AtomicHanding) -> Result<&Path, Failure> {
     genesis.or_fail(Kind::Usage)
 }
 
-async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(), Failure> {
+async fn submit(
+    handing: &AtomicHanding,
+    payees: &AtomicPayees,
+    endpoint: &str,
+    json: bool,
+) -> Result<(), Failure> {
     let genesis = genesis_of(handing)?;
     let (transaction, network) = read(&handing.file, genesis)?;
     warn_of_void_cancel(&transaction, &network);
@@ -160,6 +168,10 @@ async fn submit(handing: &AtomicHanding, endpoint: &str, json: bool) -> Result<(
         caught_up(&Client::connect(endpoint).await?).await?;
     }
     let ((shard, _), known) = ask(&signed.transaction, genesis, endpoint).await?;
+    // What the shard has already takes its course without this command.
+    if known.is_none() {
+        payees::require_open(&signed.transaction, payees, genesis, (own, endpoint)).await?;
+    }
     let outcome = match known {
         Some(AtomicStatus::Decided { outcome }) => Some(outcome),
         Some(AtomicStatus::Refused) => Some(Outcome::Abort),

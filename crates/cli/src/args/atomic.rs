@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use quorate_types::{IdentityKey, IdentitySignature};
+use quorate_types::{IdentityKey, IdentitySignature, ShardId};
 
 use super::keys::PassphraseArgs;
-use super::parse::hexadecimal;
+use super::parse::{hexadecimal, shard_listener};
 use super::transaction::SigningArgs;
 
 #[derive(Debug, Subcommand)]
@@ -23,7 +23,12 @@ pub(crate) enum AtomicCommand {
     },
     /// Hands it in, with everybody's signatures, at a shard where something is paid. That shard's fee is due whatever becomes of it.
     /// What that shard has refused or knows to be aborted is not handed in again.
-    Submit(AtomicHanding),
+    Submit {
+        #[command(flatten)]
+        handing: AtomicHanding,
+        #[command(flatten)]
+        payees: AtomicPayees,
+    },
     /// Aborts it, unless it is committed: at the shard that decides, by an owner whom the file names in `cancel`, who pays a fee there.
     Cancel(AtomicHanding),
     /// Shows what the endpoint's shard proves of it.
@@ -46,6 +51,17 @@ pub(crate) struct AtomicHanding {
     pub(crate) signature: Vec<(IdentityKey, IdentitySignature)>,
     #[command(flatten)]
     pub(crate) signing: SigningArgs,
+}
+
+/// Those who get something and do not sign must have an open account.
+#[derive(Debug, Args)]
+pub(crate) struct AtomicPayees {
+    /// A validator of another shard where somebody who does not sign gets something: it is asked whether that account is open.
+    #[arg(long = "shard", value_name = "SHARD=URL", value_parser = shard_listener)]
+    pub(crate) shards: Vec<(ShardId, String)>,
+    /// Pay accounts that may not be open. The money waits until their owners open them, and is lost if an id is wrong.
+    #[arg(long, conflicts_with = "shards")]
+    pub(crate) unopened: bool,
 }
 
 /// What everybody agrees on.

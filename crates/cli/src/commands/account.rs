@@ -301,7 +301,7 @@ async fn show(
 }
 
 /// The account that is meant if its owner's public key stands for an id: people mix up the two values of 64 digits that `keys show` prints.
-pub(super) fn meant_by_key(id: AccountId) -> AccountId {
+pub(crate) fn meant_by_key(id: AccountId) -> AccountId {
     AccountId::derive(&IdentityKey(id.0), 0)
 }
 

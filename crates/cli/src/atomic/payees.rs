@@ -1,0 +1,72 @@
+//! Whether somebody can spend what an atomic transaction pays. It is kept for an account that is not open, and never comes back.
+
+use std::path::Path;
+
+use anyhow::anyhow;
+use quorate_console::client::Client;
+use quorate_console::failure::{Failure, Kind};
+use quorate_console::trust::Trust;
+use quorate_crossing::{AtomicTransaction, DebitLeg, Party};
+use quorate_types::{AccountId, ShardId};
+
+use crate::args::AtomicPayees;
+use crate::commands::account::{meant_by_key, read_free};
+
+/// Requires that all who get something and do not sign have an open account there. `own` is the shard of `--endpoint`, and that.
+pub(super) async fn require_open(
+    transaction: &AtomicTransaction,
+    args: &AtomicPayees,
+    genesis: &Path,
+    own: (ShardId, &str),
+) -> Result<(), Failure> {
+    if args.unopened {
+        return Ok(());
+    }
+    for (shard, account) in strangers(transaction) {
+        let given = args.shards.iter().map(|(shard, url)| (*shard, &url[..]));
+        let mut endpoints = [own].into_iter().chain(given);
+        let Some((_, endpoint)) = endpoints.find(|(of, _)| *of == shard) else {
+            let error =
+                anyhow!("{account} gets something on shard {shard}, and may have no account there");
+            let advice = format!("--shard {shard}=URL names a validator to ask.");
+            return Err(refused(error, &advice));
+        };
+        let client = Client::connect_by(endpoint, "--shard SHARD=URL").await?;
+        let trust = Trust::of_shard(genesis, shard)?;
+        if read_free(&client, &trust, &account).await?.0.is_some() {
+            continue;
+        }
+        let owned = meant_by_key(account);
+        let advice = match read_free(&client, &trust, &owned).await? {
+            (Some(_), _) => format!("That is the public key of an owner: its account is {owned}."),
+            (None, _) => "Compare it with the `account` that its owner names.".to_owned(),
+        };
+        let error = anyhow!("{account} gets something on shard {shard}, and has no account there");
+        return Err(refused(error, &advice));
+    }
+    Ok(())
+}
+
+fn refused(error: anyhow::Error, advice: &str) -> Failure {
+    Failure::new(Kind::Usage, error).advise(format!(
+        "Nothing is handed in. {advice}\n--unopened pays all the same: it never comes back, and is lost if the id is wrong."
+    ))
+}
+
+/// The accounts that get something and are not known to be of those who sign, who can open theirs at any time.
+fn strangers(transaction: &AtomicTransaction) -> Vec<(ShardId, AccountId)> {
+    let parts = &transaction.participants;
+    let pay = parts.iter().flat_map(|part| &part.debits);
+    let trade = transaction.operation.iter().flat_map(|it| &it.parties);
+    let owners = transaction.owners();
+    let known: Vec<AccountId> = (owners.iter().map(|owner| AccountId::derive(owner, 0)))
+        .chain(pay.map(DebitLeg::account))
+        .chain(trade.map(Party::account))
+        .collect();
+    let get = parts.iter().flat_map(|part| {
+        let credits = part.credits.iter();
+        credits.map(|credit| (part.shard, credit.account))
+    });
+    get.filter(|(_, account)| !known.contains(account))
+        .collect()
+}
