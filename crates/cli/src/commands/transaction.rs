@@ -1,6 +1,7 @@
 //! `quorate tx`.
 
 mod effects;
+mod events;
 mod handed;
 mod rejection;
 mod standing;
@@ -34,6 +35,7 @@ use crate::args::{SigningArgs, TransactionCommand, TrustArgs, Wait};
 use crate::owner::NOBODYS;
 use effects::ShownFee;
 pub(crate) use effects::{ShownDelta, ShownWithdrawal};
+pub(crate) use events::ShownEvent;
 use handed::rejected;
 pub(crate) use handed::{Handed, Signed};
 pub(crate) use rejection::is_rejected_with;
@@ -59,6 +61,8 @@ pub(crate) struct Shown {
     agreed: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deltas: Vec<ShownDelta>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    events: Vec<ShownEvent>,
     /// Known to whoever made the payment: a receipt does not say what went to another shard.
     #[serde(skip_serializing_if = "Option::is_none")]
     fee: Option<ShownFee>,
@@ -90,6 +94,7 @@ impl Shown {
             height: None,
             agreed: None,
             deltas: Vec::new(),
+            events: Vec::new(),
             fee: None,
             outcome: None,
             withdrawal: None,
@@ -531,6 +536,7 @@ fn judge(
         return Ok(Some(code));
     }
     shown.deltas = ShownDelta::all(&receipt.outcome);
+    shown.events = ShownEvent::all(&receipt.outcome);
     shown.withdrawal = ShownWithdrawal::of(&receipt.outcome);
     shown.outcome = Some(receipt.outcome);
     Ok(None)
@@ -567,6 +573,9 @@ pub(crate) fn text(shown: &Shown) -> String {
     }
     for delta in &shown.deltas {
         text.push_str(&format!("changed      {}\n", delta.text()));
+    }
+    for event in shown.events.iter().filter_map(ShownEvent::line) {
+        text.push_str(&format!("event        {event}\n"));
     }
     if let Some(fee) = &shown.fee {
         text.push_str(&format!("fee          {}\n", fee.text()));

@@ -11,7 +11,7 @@ use quorate_types::{Account, Claim, Encode, Outcome, Receipt};
 use serde::Serialize;
 
 use crate::commands::account::ShownBalance;
-use crate::commands::transaction::{ShownDelta, ShownWithdrawal};
+use crate::commands::transaction::{ShownDelta, ShownEvent, ShownWithdrawal};
 
 /// What a file proves.
 #[derive(Serialize)]
@@ -58,6 +58,8 @@ enum ShownClaim {
         transaction: String,
         outcome: String,
         deltas: Vec<ShownDelta>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        events: Vec<ShownEvent>,
         #[serde(skip_serializing_if = "Option::is_none")]
         withdrawal: Option<ShownWithdrawal>,
     },
@@ -138,6 +140,7 @@ impl ShownClaim {
             transaction: receipt.transaction.to_hex(),
             outcome,
             deltas: ShownDelta::all(&receipt.outcome),
+            events: ShownEvent::all(&receipt.outcome),
             withdrawal: ShownWithdrawal::of(&receipt.outcome),
         }
     }
@@ -178,6 +181,7 @@ impl ShownClaim {
                 transaction,
                 outcome,
                 deltas,
+                events,
                 withdrawal,
             } => {
                 let mut lines = vec![
@@ -192,6 +196,8 @@ impl ShownClaim {
                     lines.push(("mind", note.into()));
                 }
                 lines.extend(deltas.iter().map(|delta| ("changed", delta.text())));
+                let events = events.iter().filter_map(ShownEvent::line);
+                lines.extend(events.map(|event| ("event", event)));
                 lines.extend(withdrawal.iter().map(|it| ("withdrawal", it.text())));
                 lines
             }
@@ -228,9 +234,35 @@ fn text(shown: &Shown) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_types::{AccountId, AssetId, Hash32, MarketEvent, TransactionId};
+    use quorate_types::{AccountId, AssetId, Hash32, MarketEvent, RejectCode, TransactionId};
 
     use super::*;
+
+    fn of_market(events: Vec<MarketEvent>) -> ShownClaim {
+        let deltas = Vec::new();
+        ShownClaim::receipt(&Receipt {
+            transaction: TransactionId([2; 32]),
+            outcome: Outcome::Market { deltas, events },
+        })
+    }
+
+    #[test]
+    fn the_receipt_of_a_batch_says_which_fills_were_refused() {
+        let (order, lots, code) = (Hash32([3; 32]), 4, RejectCode::OrderExpired);
+        let price = 200_050_000_000;
+        let claim = of_market(vec![
+            MarketEvent::Filled { order, lots, price },
+            MarketEvent::Refused { order, lots, code },
+        ]);
+        let order = order.to_hex();
+        let refused = format!("refused: order {order}, lots 4, code 5001, reason OrderExpired");
+        assert_eq!(claim.lines().last(), Some(&("event", refused)));
+        let expected = serde_json::json!([
+            { "kind": "filled", "order": order, "lots": 4, "price": "2000.50" },
+            { "kind": "refused", "order": order, "lots": 4, "code": 5001, "reason": "OrderExpired" },
+        ]);
+        assert_eq!(serde_json::json!(claim)["events"], expected);
+    }
 
     #[test]
     fn the_receipt_of_a_withdrawal_says_whom_it_pays() {
@@ -241,13 +273,7 @@ mod tests {
             amount: 5,
             destination: Hash32([0xab; 32]),
         };
-        let claim = ShownClaim::receipt(&Receipt {
-            transaction: TransactionId([2; 32]),
-            outcome: Outcome::Market {
-                deltas: Vec::new(),
-                events: vec![event],
-            },
-        });
+        let claim = of_market(vec![event]);
         let line = ("withdrawal", format!("number 7, to {}", "ab".repeat(32)));
         assert_eq!(claim.lines().last(), Some(&line));
     }
