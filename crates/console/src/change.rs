@@ -6,8 +6,8 @@ use anyhow::anyhow;
 use quorate_crypto::IdentitySecret;
 use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_rpc::ledger::v1::GetTermRequest;
-use quorate_rpc::rejection_of;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
+use quorate_rpc::{ErrorReason, reason_of, rejection_of};
 use quorate_types::limits::{COMMITTEE_MAX, COMMITTEE_MIN};
 use quorate_types::{
     ChainId, Committee, Decode, DomainTag, Duty, Encode, Epoch, Genesis, IdentityKey,
@@ -132,13 +132,26 @@ pub async fn name(
                 return Ok(found);
             }
             _ if start.elapsed() > DEADLINE => {
-                submitted.map_err(|status| client.refused(&status))?;
-                let error = anyhow!("the committee has not ordered it in {DEADLINE:?}");
-                return Err(Failure::new(Kind::Incomplete, error));
+                return Err(not_ordered(client, submitted.err()));
             }
             _ => tokio::time::sleep(LOOK_EVERY).await,
         }
     }
+}
+
+/// The failure for a word that is not ordered in time, and how it was last refused, if it was.
+fn not_ordered(client: &Client, refused: Option<Status>) -> Failure {
+    let story = match refused {
+        None => "the committee has not ordered it",
+        // A validator takes one word of a member at a time.
+        Some(status) if reason_of(&status) == Some(ErrorReason::PoolFull) => {
+            "it is not taken: an earlier word of this member waits there, or too much else does, and has not been ordered"
+        }
+        Some(status) => return client.refused(&status),
+    };
+    let error = anyhow!("{story} in {DEADLINE:?}");
+    let advice = "Does the chain stand? `quorate status` says what a validator waits for.";
+    Failure::new(Kind::Incomplete, error).advise(advice.to_owned())
 }
 
 /// The number of a member's next word. An endpoint must not talk it into one that outranks what it says later.

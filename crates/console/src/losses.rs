@@ -222,7 +222,7 @@ fn require_counting(
             "height {height} of epoch {epoch} is void, though its signature is good: the shard was lost, and went on above height {last}. \
              Get a new proof: a transaction may have been executed again, with another outcome, or not at all"
         );
-        return Err(Failure::new(Kind::Void, error));
+        return Err(Failure::new(Kind::Void, error).with_fact("void_above", last.0.into()));
     }
     // So it is with all that are left of a shard that is being lost.
     if newest < (epoch, height) {

@@ -218,7 +218,14 @@ async fn verify(
             ),
             None => anyhow!(error).context(format!("{name} does not verify")),
         };
-        Failure::new(Kind::Unverified, error)
+        let failure = Failure::new(Kind::Unverified, error);
+        match key {
+            Key::Group(_) if shown.vouched.is_some() => failure.advise(
+                "Each committee of a shard has a key of its own: --genesis FILE, or --beacon-key KEY with --chain ID, verifies for all."
+                    .to_owned(),
+            ),
+            _ => failure,
+        }
     })?;
     let key_used =
         ShownCertificate::new(&certificate, word.as_ref(), &trust.group_key).group_public_key;

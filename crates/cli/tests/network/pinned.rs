@@ -95,6 +95,9 @@ impl Pinned {
             mistaken.refuses(&get, 5, "compare --beacon-key and --chain");
             mistaken.refuses(&verify, 5, "does not verify");
         }
+        let stale = finished(&[&verify[..], &["--group-key", &self.shards_key]].concat());
+        let story = String::from_utf8_lossy(&stale.stderr);
+        assert!(story.contains("has a key of its own"), "{story}");
         assert_eq!(self.shown(&get)["trusted"], "the command line");
         let shown = self.shown(&[&verify[..], &["--anchor", &self.at_beacon]].concat());
         assert_eq!(shown["shard"], 1);

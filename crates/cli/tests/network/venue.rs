@@ -204,8 +204,10 @@ fn what_is_void_is_told_apart(market: &Committee, unheard: &str) {
     ] {
         let (_, note) = run(&[kind, "verify", file], genesis, 0);
         assert!(note.contains("--losses asks"), "{kind}: {note}");
-        let (_, error) = run(&[kind, "verify", file, "--losses"], genesis, 23);
-        assert!(error.contains("is void"), "{kind}: {error}");
+        let (shown, error) = run(&[kind, "verify", file, "--losses"], genesis, 23);
+        let shown: Value = serde_json::from_slice(&shown).unwrap();
+        let went_on = format!("went on above height {}.", shown["error"]["void_above"]);
+        assert!(error.contains(&went_on), "{kind}: {error}");
     }
     // What is void is so whatever the beacon anchors, which is away.
     let beacon = Committee::at(market.path("../beacon")).public(0);
