@@ -26,7 +26,7 @@ use quorate_types::{
 use tonic::Status;
 
 pub use anchors::Anchors;
-pub(crate) use anchors::{founded, word_for};
+pub(crate) use anchors::{founded, known, word_for};
 pub use bundles::Bundles;
 pub use drawn::{Draws, Told};
 pub use errand::{Action, Answer, Errand, Place};

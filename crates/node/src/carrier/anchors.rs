@@ -234,8 +234,13 @@ fn handed_in(beacon: &Remote, result: Result<(), SubmitError>) -> Result<(), Tro
     }
 }
 
+/// What a validator of the beacon says that it knows of a shard.
 #[inline]
-fn known(beacon: &Remote, answer: &GetBeaconResponse, shard: ShardId) -> Result<Known, Trouble> {
+pub(crate) fn known(
+    beacon: &Remote,
+    answer: &GetBeaconResponse,
+    shard: ShardId,
+) -> Result<Known, Trouble> {
     let mut shards = answer.shards.iter();
     let found = shards.find(|found| found.shard == shard.0);
     let found = found.ok_or_else(|| beacon.lies("the shard is missing"))?;

@@ -11,6 +11,7 @@ use quorate_crypto::{IdentitySecret, ShareSecret};
 use quorate_files::address::check_reachable;
 use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
+use quorate_ledger::Snapshot;
 use quorate_ledger::duties::Case;
 use quorate_ledger::duties::epochs::vouched;
 use quorate_ledger::duties::record::{Ceremony, Enrolments, Made, piece};
@@ -32,7 +33,10 @@ use crate::kept::Kept;
 use crate::random::generator;
 
 /// Pause between two looks at the beacon.
-const PAUSE: Duration = Duration::from_secs(2);
+pub(super) const PAUSE: Duration = Duration::from_secs(2);
+/// What the log says when a term ends for a loss.
+pub(super) const GOES_ON: &str =
+    "this shard was lost, and goes on above this height with another committee";
 
 /// Somebody who may come to sit in a lost shard.
 pub(crate) struct Founder {
@@ -247,12 +251,9 @@ impl Shared {
         self.genesis.is_drawn()
     }
 
-    /// The beacon's word for the key of this chain's committee of an epoch. In a shard that was lost the state has it only once a record is
-    /// ordered.
+    /// [`vouched_by`] the newest state and the term.
     pub(super) fn vouched(&self, epoch: Epoch) -> Option<EpochProof> {
-        let mut words = self.term.iter().flat_map(Term::words);
-        let known = vouched(&self.archive.latest_snapshot(), epoch);
-        known.or_else(|| words.find(|word| word.key.key.epoch == epoch).cloned())
+        vouched_by(&self.archive.latest_snapshot(), self.term.as_ref(), epoch)
     }
 
     /// Whether a record of the beacon's names a committee for this shard that nobody here has made.
@@ -290,11 +291,7 @@ impl Shared {
             return Ok(false);
         };
         let (epoch, certified) = (term.committee.epoch(), self.archive.certified());
-        tracing::warn!(
-            %epoch,
-            height = %last,
-            "this shard was lost, and goes on above this height with another committee"
-        );
+        tracing::warn!(%epoch, height = %last, "{GOES_ON}");
         if certified > last {
             tracing::error!(%certified, "what was certified above it never happened");
         }
@@ -306,8 +303,19 @@ impl Shared {
     }
 }
 
+/// The beacon's word for the key of this chain's committee of an epoch. In a shard that was lost the state has it only once a record is
+/// ordered.
+pub(super) fn vouched_by(
+    state: &Snapshot,
+    term: Option<&Term>,
+    epoch: Epoch,
+) -> Option<EpochProof> {
+    let mut words = term.into_iter().flat_map(Term::words);
+    vouched(state, epoch).or_else(|| words.find(|word| word.key.key.epoch == epoch).cloned())
+}
+
 /// The term that a committee begins after a lost shard's certificate, if a record of the beacon's says so.
-fn refounded(
+pub(super) fn refounded(
     genesis: &Genesis,
     record: &EpochProof,
     committee: Committee,

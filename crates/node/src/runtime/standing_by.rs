@@ -79,13 +79,13 @@ impl StandingBy {
         }
     }
 
-    /// How it stands with a seat in the next committee. What is new gets a line in the log.
+    /// How it stands with a seat in the next committee. What is new gets a line in the log, unless the shard is lost.
     pub(crate) fn tell(&self, story: &str) {
         self.change(|stories| {
-            if stories.seat != story {
+            if stories.seat != story && stories.lost_shard.is_none() {
                 tracing::info!(identity = %self.identity, "{story}");
-                story.clone_into(&mut stories.seat);
             }
+            story.clone_into(&mut stories.seat);
         });
     }
 

@@ -7,6 +7,7 @@
 
 mod ending;
 mod leaving;
+mod stranded;
 mod survivor;
 mod word;
 

@@ -10,12 +10,15 @@ use quorate_store::disk::AnyDisk;
 use quorate_store::tables::Tables;
 use quorate_store::wal::{RecordRef, Wal};
 use quorate_sync::Term;
-use quorate_types::{Genesis, Header, Height, IdentityKey, Round, Timestamp, ValidatorIndex};
+use quorate_types::{
+    Committee, Genesis, Header, Height, IdentityKey, Round, Timestamp, ValidatorIndex,
+};
 use quorate_validator::{Effect, Input, KeyError, Logged, Resume, Validator};
 
 use super::super::archive::{Archive, ArchiveBatch, Seals, put_certificate};
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
+use super::super::store::Owner;
 use super::super::{recovery, waiting};
 use super::{record, sat_before};
 
@@ -50,51 +53,7 @@ pub(crate) fn reach(
     let Some(me) = committee.index_of(identity).filter(|_| follows) else {
         return Ok(false);
     };
-    let restored = Archive::restore(tables)?;
-    let ledger = recovery::ledger(genesis, &restored, tables)?;
-    let archive = Archive::new(
-        Arc::clone(tables),
-        ledger.snapshot(),
-        ledger.head(),
-        restored.certified,
-        restored.lowest,
-        Floor::restore(tables)?.receipts,
-    );
-    let checkpoint = restored.checkpoint.as_ref();
-    let gc_round = checkpoint.map_or(Round(0), |checkpoint| checkpoint.gc_round);
-    let resume = Resume {
-        checkpoint: restored.checkpoint,
-        certified: restored.certified,
-        uncertified: restored.uncertified,
-        lost: false,
-    };
-    let rules = ledger.snapshot().rules_number();
-    let options = Options::new(rules, genesis.rule);
-    let verifier = Verifier::new(&committee).map_err(KeyError::from)?;
-    let mut replay = Replay {
-        me,
-        validator: Validator::new(&committee, me, options, resume),
-        verifier: verifier.under(rules),
-        ledger,
-        archive,
-        gc_round,
-        // The checkpoint itself may stand there.
-        last: restored
-            .head
-            .filter(|head| *head == term.certificate.header),
-        end: term.is_refounded().then(|| term.committee.start().height),
-        void: Vec::new(),
-        seals: Seals::default(),
-    };
-    let mut failed = None;
-    wal.replay(restored.replay_from, |record| {
-        if failed.is_none() {
-            failed = replay.record(&record).err();
-        }
-    })?;
-    if let Some(error) = failed {
-        return Err(error);
-    }
+    let replay = Replay::of(genesis, &committee, me, Some(term), tables, wal)?;
     let Some(own) = &replay.last else {
         return Ok(false);
     };
@@ -106,14 +65,28 @@ pub(crate) fn reach(
             certified: certified.hash(),
         });
     }
-    for certificate in replay.archive.kept_certificates(&replay.seals)? {
-        replay.archive.certify(&certificate);
-    }
+    replay.certify()?;
     let mut written = last_batch(&replay.archive, term)?;
     replay.archive.put_certificates(&mut written);
     waiting::put(tables, &mut written.batch, replay.give_back())?;
     written.commit(tables)?;
     Ok(true)
+}
+
+/// All that a member's store has of a committee's term, with the log's heights in memory. None if the log is of another term.
+pub(super) fn replayed(
+    Owner { genesis, identity }: Owner<'_>,
+    committee: &Committee,
+    tables: &Arc<Tables>,
+    wal: &Wal<AnyDisk>,
+) -> Result<Option<Archive>, NodeError> {
+    let is_its = sat_before(tables, genesis)?.as_ref() == Some(committee);
+    let Some(me) = committee.index_of(identity).filter(|_| is_its) else {
+        return Ok(None);
+    };
+    let replay = Replay::of(genesis, committee, me, None, tables, wal)?;
+    replay.certify()?;
+    Ok(Some(replay.archive))
 }
 
 /// A log that is read to the end of its term.
@@ -134,6 +107,70 @@ struct Replay {
 }
 
 impl Replay {
+    /// Reads the log of a committee's member from the last checkpoint on, and executes no more than is below the next `term`.
+    fn of(
+        genesis: &Genesis,
+        committee: &Committee,
+        me: ValidatorIndex,
+        term: Option<&Term>,
+        tables: &Arc<Tables>,
+        wal: &Wal<AnyDisk>,
+    ) -> Result<Self, NodeError> {
+        let restored = Archive::restore(tables)?;
+        let ledger = recovery::ledger(genesis, &restored, tables)?;
+        let archive = Archive::new(
+            Arc::clone(tables),
+            ledger.snapshot(),
+            ledger.head(),
+            restored.certified,
+            restored.lowest,
+            Floor::restore(tables)?.receipts,
+        );
+        let checkpoint = restored.checkpoint.as_ref();
+        let gc_round = checkpoint.map_or(Round(0), |checkpoint| checkpoint.gc_round);
+        let resume = Resume {
+            checkpoint: restored.checkpoint,
+            certified: restored.certified,
+            uncertified: restored.uncertified,
+            lost: false,
+        };
+        let rules = ledger.snapshot().rules_number();
+        let options = Options::new(rules, genesis.rule);
+        let verifier = Verifier::new(committee).map_err(KeyError::from)?;
+        let mut replay = Self {
+            me,
+            validator: Validator::new(committee, me, options, resume),
+            verifier: verifier.under(rules),
+            ledger,
+            archive,
+            gc_round,
+            // The checkpoint itself may stand there.
+            last: restored
+                .head
+                .filter(|head| term.is_some_and(|term| *head == term.certificate.header)),
+            end: term
+                .filter(|term| term.is_refounded())
+                .map(|term| term.committee.start().height),
+            void: Vec::new(),
+            seals: Seals::default(),
+        };
+        let mut failed = None;
+        wal.replay(restored.replay_from, |record| {
+            if failed.is_none() {
+                failed = replay.record(&record).err();
+            }
+        })?;
+        failed.map_or(Ok(replay), Err)
+    }
+
+    /// Gives the heights that were executed again their certificates.
+    fn certify(&self) -> Result<(), NodeError> {
+        for certificate in self.archive.kept_certificates(&self.seals)? {
+            self.archive.certify(&certificate);
+        }
+        Ok(())
+    }
+
     fn record(&mut self, record: &RecordRef<'_>) -> Result<(), NodeError> {
         let logged = Logged::decode(record.kind, Bytes::copy_from_slice(record.payload))?;
         if logged.round().is_some_and(|round| round < self.gc_round) {

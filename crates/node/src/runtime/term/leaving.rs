@@ -23,6 +23,7 @@ use super::super::newcomer::Newcomer;
 use super::super::seats::{kept, may_sit};
 use super::super::standing_by::{StandingBy, warn_of_taken};
 use super::super::sync::{Client, client};
+use super::stranded::Stranded;
 use super::word::Word;
 use super::{verified, write};
 use crate::StartOptions;
@@ -64,6 +65,10 @@ pub(crate) async fn stand_by(
         if heard.epoch().0 > newest.fetch_max(heard.epoch().0, Ordering::Relaxed) {
             shown.note_seat(heard.index_of(&own).is_some());
         }
+        // The shard has gone on: a later loss takes a later state.
+        if heard.start().height > committee.start().height {
+            shown.tell_of_survivor(None);
+        }
         let serves = !how.waits() || may_sit(heard, kept.as_ref(), secrets);
         heard.epoch() > committee.epoch() && serves
     };
@@ -76,6 +81,13 @@ pub(crate) async fn stand_by(
     }
     let rules = RulesNumber::NEWEST;
     let founder = Founder::new(config, genesis, secrets.duplicate(), rules)?;
+    let stranded = Stranded {
+        config,
+        genesis,
+        committee,
+        term,
+        identity: &own,
+    };
     let until = Instant::now() + AGAIN_AFTER;
     let waiting = async {
         let mut others = Vec::new();
@@ -109,6 +121,7 @@ pub(crate) async fn stand_by(
     let found = tokio::select! {
         found = waiting => found,
         ended = word.outdated(config, genesis) => Err(ended),
+        ended = Box::pin(stranded.until_replaced()) => Err(ended),
         () = shown.stop_requested() => Err(NodeError::StopRequested),
         never = look_now_and_then(founder, |story| shown.tell_of_lost_shard(story)) => match never {},
     };

@@ -1,17 +1,23 @@
 //! A validator of a beacon that has one thing to say: who goes on in a shard.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
+use quorate_beacon::Operation;
 use quorate_files::config::{Config, ShardEndpoints};
 use quorate_ledger::duties::record::piece;
 use quorate_rpc::beacon::v1::beacon_service_server::{BeaconService, BeaconServiceServer};
 use quorate_rpc::beacon::v1::{
     BeaconShard, GetBeaconRequest, GetBeaconResponse, GetDrawnSeatsRequest, GetDrawnSeatsResponse,
-    GetPieceRequest, GetPieceResponse, GetStopRequest, GetStopResponse,
+    GetPieceRequest, GetPieceResponse, GetStopRequest, GetStopResponse, StoppedShard,
 };
-use quorate_types::{Certificate, Committee, Encode, EpochRecord, ShardId};
+use quorate_rpc::submit::v1::submit_service_server::{SubmitService, SubmitServiceServer};
+use quorate_rpc::submit::v1::{
+    BatchSubmitTransactionsRequest, BatchSubmitTransactionsResponse, GetOutcomeRequest,
+    GetOutcomeResponse, SubmitTransactionRequest, SubmitTransactionResponse,
+};
+use quorate_types::{Certificate, Committee, Decode, Encode, EpochRecord, ShardId};
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status};
@@ -32,23 +38,39 @@ pub(super) struct Beacon {
     asked: Arc<Asked>,
 }
 
-/// How often it was asked.
+/// How often it was asked, and the first certificate that it was shown.
 #[derive(Default)]
 struct Asked {
     word: AtomicU64,
     seats: AtomicU64,
+    shown: OnceLock<Certificate>,
 }
 
 impl Beacon {
     pub(super) fn saying(word: Word) -> Self {
+        Self::start(word, false)
+    }
+
+    /// It has stopped the record's first shard, and nobody has shown where that goes on.
+    pub(super) fn stopping(word: Word) -> Self {
+        Self::start(word, true)
+    }
+
+    fn start(word: Word, has_stopped: bool) -> Self {
         let incoming = TcpIncoming::bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
         let beacon = Self {
             address: incoming.local_addr().unwrap(),
             asked: Arc::default(),
         };
         let asked = Arc::clone(&beacon.asked);
-        let service = BeaconServiceServer::new(Service { word, asked });
-        let server = Server::builder().add_service(service);
+        let service = Service {
+            word,
+            has_stopped,
+            asked,
+        };
+        let server = Server::builder()
+            .add_service(BeaconServiceServer::new(service.clone()))
+            .add_service(SubmitServiceServer::new(service));
         tokio::spawn(server.serve_with_incoming(incoming));
         beacon
     }
@@ -70,6 +92,15 @@ impl Beacon {
         .await;
     }
 
+    pub(super) async fn until_shown(&self) -> Certificate {
+        let shown = || self.asked.shown.get();
+        until("the beacon is shown a certificate", || async {
+            shown().is_some()
+        })
+        .await;
+        shown().unwrap().clone()
+    }
+
     pub(super) async fn until_asked_for_seats(&self) {
         until("the beacon is asked whom it has drawn", || async {
             self.asked.seats.load(Ordering::Relaxed) > 0
@@ -78,8 +109,10 @@ impl Beacon {
     }
 }
 
+#[derive(Clone)]
 struct Service {
     word: Word,
+    has_stopped: bool,
     asked: Arc<Asked>,
 }
 
@@ -95,8 +128,13 @@ impl BeaconService for Service {
             anchored_height: Some(key.first.0),
             ..BeaconShard::default()
         });
+        let stopped = self.has_stopped.then(|| BeaconShard {
+            shard: self.word.record.shards[0].shard.0,
+            stopped: Some(StoppedShard::default()),
+            ..BeaconShard::default()
+        });
         Ok(Response::new(GetBeaconResponse {
-            shards: others.collect(),
+            shards: others.chain(stopped).collect(),
             record: self.word.record.to_bytes().into(),
             certificate: Some((&self.word.certificate).into()),
             ..GetBeaconResponse::default()
@@ -119,5 +157,31 @@ impl BeaconService for Service {
 
     async fn get_stop(&self, _: Request<GetStopRequest>) -> Answer<GetStopResponse> {
         Ok(Response::new(GetStopResponse::default()))
+    }
+}
+
+#[tonic::async_trait]
+impl SubmitService for Service {
+    async fn submit_transaction(
+        &self,
+        request: Request<SubmitTransactionRequest>,
+    ) -> Answer<SubmitTransactionResponse> {
+        let Ok(Operation::Anchor(shown)) = Operation::from_bytes(&request.get_ref().transaction)
+        else {
+            return Err(Status::unimplemented("only certificates"));
+        };
+        self.asked.shown.get_or_init(|| *shown);
+        Ok(Response::new(SubmitTransactionResponse::default()))
+    }
+
+    async fn batch_submit_transactions(
+        &self,
+        _: Request<BatchSubmitTransactionsRequest>,
+    ) -> Answer<BatchSubmitTransactionsResponse> {
+        Err(Status::unimplemented("not needed"))
+    }
+
+    async fn get_outcome(&self, _: Request<GetOutcomeRequest>) -> Answer<GetOutcomeResponse> {
+        Err(Status::unimplemented("not needed"))
     }
 }

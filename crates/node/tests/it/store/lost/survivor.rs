@@ -80,6 +80,59 @@ async fn who_has_the_state_and_no_seat_hands_it_over() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_has_the_state_and_no_share_shows_it_and_goes_on() {
+    let loss = Loss::after_a_run().await.paced(Committee::calm);
+    let alone = loss.shard.start(0).await;
+    until("its log is replayed", || async {
+        alone
+            .header(alone.certified().await)
+            .await
+            .transactions_total
+            == 2
+    })
+    .await;
+    let last = alone.header(alone.certified().await).await;
+    stop_all(vec![alone]).await;
+    assert!(last.height.0 > loss.checkpoint(), "only its log gets there");
+    let place = loss.copy(&[0]);
+    let without_share = |beacon: &Beacon| {
+        let mut config = beacon.known_to(loss.shard.config(0));
+        config.data_dir = place.path().join("0");
+        let secrets = loss.shard.secrets(0);
+        stand_by(
+            config,
+            Secrets {
+                share: None,
+                ..secrets
+            },
+        )
+    };
+
+    // The beacon has stopped the shard, and its record names the first committee still.
+    let beacon = Beacon::stopping(loss.word_for(Epoch(0), &last, &loss.shard));
+    let shown = tokio::select! {
+        shown = beacon.until_shown() => shown,
+        ended = without_share(&beacon) => panic!("{:?}", ended.err()),
+    };
+    assert!(shown.header.height >= last.height, "{shown:?}");
+
+    let word = loss.word(&shown.header, &loss.shard);
+    let beacon = Beacon::saying(word.clone());
+    let ended = tokio::time::timeout(PATIENCE, without_share(&beacon)).await;
+    let ended = ended.expect("it hears of them").err();
+    assert!(
+        matches!(ended, Some(NodeError::TermOver { epoch: EPOCH })),
+        "{ended:?}"
+    );
+    let term = std::fs::read(place.path().join("0/term")).unwrap();
+    let term = Term::from_bytes(&term).unwrap();
+    assert_eq!(term, word.term(shown));
+    let seats = loss.go_on(&term, place.path()).await;
+    until_settled(&seats, 2).await;
+    stop_all(seats).await;
+}
+
 /// The survivor is away from the moment that a member has the state until that member's term is one that an ordinary turn has begun.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_history_is_handed_over_in_a_later_term_too() {

@@ -1,0 +1,123 @@
+//! A member that has lost its share and kept its store. It cannot run, and may be the only one with the state if its shard is lost. So
+//! it does for the beacon what a running member does, which takes no share: it shows its newest certificate, and gives way to the
+//! committee that the record names (SH20).
+
+use std::sync::Arc;
+
+use quorate_files::config::Config;
+use quorate_rpc::beacon::v1::GetBeaconResponse;
+use quorate_sync::Term;
+use quorate_types::{Committee, Encode, EpochProof, Genesis, Height, IdentityKey, ShardId};
+
+use super::super::archive::Archive;
+use super::super::dealings::beacon;
+use super::super::error::NodeError;
+use super::super::founding::{GOES_ON, PAUSE, refounded, vouched_by};
+use super::super::store::{self, Owner};
+use super::ending::replayed;
+use super::write;
+use crate::carrier::{Remote, anchor, founded, known, word_for};
+
+/// A member of the committee that sits, as far as its data directory knows.
+pub(super) struct Stranded<'a> {
+    pub(super) config: &'a Config,
+    pub(super) genesis: &'a Genesis,
+    pub(super) committee: &'a Committee,
+    pub(super) term: Option<&'a Term>,
+    pub(super) identity: &'a IdentityKey,
+}
+
+impl Stranded<'_> {
+    /// Resolves once another committee goes on from a height of this store, with why the validator must start again. Never, for
+    /// whoever is no such member.
+    pub(super) async fn until_replaced(self) -> NodeError {
+        match self.follow().await {
+            Ok(Some(term)) => {
+                let epoch = term.committee.epoch();
+                let written = write(&self.config.data_dir, self.genesis, &term);
+                return written.err().unwrap_or(NodeError::TermOver { epoch });
+            }
+            Ok(None) => {}
+            Err(error) if error.passes() => return error,
+            // It may still get a seat, and the state from others.
+            Err(error) => tracing::error!(%error, "the lost shard's state cannot be read here"),
+        }
+        std::future::pending().await
+    }
+
+    async fn follow(&self) -> Result<Option<Term>, NodeError> {
+        let shard = self.genesis.shard;
+        if !self.genesis.is_drawn()
+            || shard == ShardId::BEACON
+            || self.committee.index_of(self.identity).is_none()
+            || store::lacks_log(&self.config.data_dir)?
+        {
+            return Ok(None);
+        }
+        let remotes = beacon(self.config)?;
+        let mut read = None;
+        for remote in remotes.iter().cycle() {
+            tokio::time::sleep(PAUSE).await;
+            let Ok(answer) = remote.beacon().await else {
+                continue;
+            };
+            let known = known(remote, &answer, shard).ok().filter(|it| it.is_lost);
+            let named = self.named(remote, &answer).await;
+            if known.is_none() && named.is_none() {
+                continue;
+            }
+            if read.is_none() {
+                read = tokio::task::block_in_place(|| self.read())?;
+            }
+            let Some(archive) = &read else {
+                break;
+            };
+            if let Some((record, committee)) = named
+                && let last = Height(record.key.key.first.0.saturating_sub(1))
+                && let Some(certificate) = archive.certificate(last)?
+            {
+                let state = archive.latest_snapshot();
+                let before = vouched_by(&state, self.term, certificate.header.epoch);
+                let next = refounded(self.genesis, &record, committee, certificate, before);
+                if next.is_some() {
+                    tracing::warn!(height = %last, "{GOES_ON}");
+                    return Ok(next);
+                }
+            }
+            let newest = archive.certificate(archive.certified())?;
+            if let Some((height, word)) =
+                newest.zip(known).and_then(|(it, known)| anchor(it, known))
+            {
+                let shown = remote.submit(word.to_bytes()).await;
+                tracing::debug!(%height, ?shown, "the beacon is shown where this shard can go on");
+            }
+        }
+        Ok(None)
+    }
+
+    /// A later committee whose key was made on the beacon's log, and the record that names it. Neither is verified.
+    async fn named(
+        &self,
+        remote: &Remote,
+        answer: &GetBeaconResponse,
+    ) -> Option<(EpochProof, Committee)> {
+        let shard = self.genesis.shard;
+        let record = word_for(remote, answer, shard).ok()?;
+        let epoch = record.key.key.epoch;
+        if epoch <= self.committee.epoch() {
+            return None;
+        }
+        let committee = founded(remote, shard).await.ok()??;
+        (committee.epoch() == epoch).then_some((record, committee))
+    }
+
+    /// What the store has of this committee's term. None if that never began there.
+    #[inline]
+    fn read(&self) -> Result<Option<Archive>, NodeError> {
+        let (genesis, identity) = (self.genesis, self.identity);
+        let (data_dir, segment_bytes) = (&self.config.data_dir, self.config.pruning.segment_bytes);
+        let owner = Owner { genesis, identity };
+        let opened = store::open(data_dir, None, owner, segment_bytes, &Arc::default())?;
+        replayed(owner, self.committee, &opened.tables, &opened.wal)
+    }
+}
