@@ -4,7 +4,7 @@ use quorate_types::{
     Committee, Decode, EncryptionKey, Epoch, Height, IdentityKey, ShardId, ValidatorIndex,
 };
 
-use super::record::{Ceremony, Enrolments, Makers, Named, Progress, Sitter, piece};
+use super::record::{Ceremony, Enrolments, Named, Progress, Sitter, piece};
 use super::vacant::{self, OfShard};
 use super::{Case, Pieces, ceremony, epoch_of_ceremony, epochs};
 use crate::state::Snapshot;
@@ -46,11 +46,7 @@ pub fn owed(state: &Snapshot, own: &IdentityKey, keys: &[EncryptionKey]) -> Opti
     sitting.index_of(own)?;
     let epoch = Epoch(sitting.epoch().0.saturating_add(1));
     let running = ceremony(state).filter(|(ceremony, _)| ceremony.epoch == epoch);
-    // A member that is to leave has no part where the next committee makes its own key. It may have to stay after all, if those who
-    // stay are too few: `docs/adr/0067-a-draw-that-cannot-sit-is-put-off.md`.
-    let running = running.filter(|(ceremony, _)| {
-        ceremony.makers == Makers::Sitting || ceremony.index_of(own).is_some() || ceremony.is_over()
-    });
+    let running = running.filter(|(ceremony, _)| !ceremony.may_fall_back_on(own));
     let Some((ceremony, dealers)) = running else {
         let after = enrolled(state).owed(own, keys, state.height())?;
         return Some(Owed::Enrol { epoch, after });

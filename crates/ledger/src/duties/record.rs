@@ -316,6 +316,13 @@ impl Ceremony {
         seats.find_map(|(index, seat)| (seat.identity == *identity).then_some(index))
     }
 
+    /// Whether a sitting member is to enrol while this runs. One that is to leave has no part where the next committee makes its own
+    /// key, and may have to stay after all: `docs/adr/0067-a-draw-that-cannot-sit-is-put-off.md`.
+    #[must_use]
+    pub fn may_fall_back_on(&self, member: &IdentityKey) -> bool {
+        self.makers == Makers::Next && self.index_of(member).is_none() && !self.is_over()
+    }
+
     /// The dealings that count, in the order in which they were judged.
     #[must_use]
     pub fn counted(&self) -> Vec<ValidatorIndex> {

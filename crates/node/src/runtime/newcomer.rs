@@ -231,7 +231,8 @@ impl<'a> Newcomer<'a> {
         }
         let opens =
             |seat: &Seat| seat.identity == own && self.kept.has_encryption(&seat.encryption_key);
-        if let Some(ceremony) = &progress.ceremony {
+        let running = progress.ceremony.as_ref();
+        if let Some(ceremony) = running.filter(|it| !(sits && it.may_fall_back_on(&own))) {
             // The others' addresses, of which the configuration may know none.
             remember(self.data_dir, &ceremony.seats).map_err(|error| error.to_string())?;
             return Ok(match ceremony.seats.iter().any(opens) {

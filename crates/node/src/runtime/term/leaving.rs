@@ -121,7 +121,8 @@ pub(crate) async fn stand_by(
     let found = tokio::select! {
         found = waiting => found,
         ended = word.outdated(config, genesis) => Err(ended),
-        ended = Box::pin(stranded.until_replaced()) => Err(ended),
+        // A survivor has the store open, and shows the beacon nothing.
+        ended = Box::pin(stranded.until_replaced()), if word.story().is_none() => Err(ended),
         () = shown.stop_requested() => Err(NodeError::StopRequested),
         never = look_now_and_then(founder, |story| shown.tell_of_lost_shard(story)) => match never {},
     };

@@ -1,5 +1,5 @@
-//! A member of a lost committee that has no seat in the next one. It may be the only one with the state that the term begins with, so it
-//! gives that to the members, and the history below it (SH20).
+//! A member of a lost committee that has no seat in the next one, or no share of it. It may be the only one with the state that the term
+//! begins with, so it gives that to the members, and the history below it (SH20).
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::super::archive::{Archive, withdrawals};
 use super::super::error::NodeError;
 use super::super::recovery;
 use super::super::store::{self, Owner};
-use super::reach;
+use super::{entered, reach};
 use crate::api::ViewError;
 
 /// A store that stands where a lost shard's term begins.
@@ -28,7 +28,7 @@ pub(super) struct Survivor {
 }
 
 impl Survivor {
-    /// None unless the term is a lost shard's, has no seat for this validator, and its store gets to where that begins.
+    /// None unless the term is a lost shard's, this validator has never run in it, and its store gets to where that begins.
     #[inline]
     pub(super) fn open(
         config: &Config,
@@ -37,13 +37,15 @@ impl Survivor {
         term: &Term,
     ) -> Result<Option<Self>, NodeError> {
         let (data_dir, certificate) = (&config.data_dir, &term.certificate);
-        let is_left_out = term.is_refounded() && term.committee.index_of(identity).is_none();
-        if !is_left_out || store::lacks_log(data_dir)? {
+        if !term.is_refounded() || store::lacks_log(data_dir)? {
             return Ok(None);
         }
         let (owner, segment_bytes) = (Owner { genesis, identity }, config.pruning.segment_bytes);
         let opened = store::open(data_dir, None, owner, segment_bytes, &Arc::default())?;
         let tables = opened.tables;
+        if entered(&tables)? == Some(term.committee.epoch()) {
+            return Ok(None);
+        }
         // No log leads back from a checkpoint.
         let is_below = |head: Header| head.height <= certificate.header.height;
         if Archive::restore(&tables)?.head.is_none_or(is_below) {

@@ -24,6 +24,9 @@ use crate::tasks;
 /// What the operator of a [`Survivor`] is told.
 const SURVIVOR: &str = "this validator has the state that the lost shard goes on with, and no seat: members that list it under `peers` \
                         fetch it here. Let it run until they have it";
+/// The same where it has a seat, and so is listed by all.
+const SURVIVOR_SEATED: &str = "this validator has the state that the lost shard goes on with, and no share: the other members fetch it \
+                               here. Let it run until they have it";
 
 /// Listens until it is ended or dropped.
 pub(super) struct Word {
@@ -32,6 +35,7 @@ pub(super) struct Word {
     survivor: Lent,
     /// The term that a survivor's state is for.
     handed_to: Option<Term>,
+    story: Option<&'static str>,
 }
 
 /// Taken out at the end: no call that is still under way keeps the store from being opened again.
@@ -50,6 +54,7 @@ impl Word {
             server: None,
             survivor: Lent::default(),
             handed_to: None,
+            story: None,
         };
         let Some(term) = term else {
             return Ok(word);
@@ -73,7 +78,12 @@ impl Word {
         match Survivor::open(config, genesis, &own, term) {
             Ok(None) => {}
             Ok(Some(survivor)) => {
-                tracing::warn!(identity = %own, height = %survivor.height(), "{SURVIVOR}");
+                let story = term
+                    .committee
+                    .index_of(&own)
+                    .map_or(SURVIVOR, |_| SURVIVOR_SEATED);
+                tracing::warn!(identity = %own, height = %survivor.height(), "{story}");
+                word.story = Some(story);
                 word.survivor = Arc::new(RwLock::new(Some(survivor)));
                 word.handed_to = Some(term.clone());
             }
@@ -106,9 +116,9 @@ impl Word {
         }
     }
 
-    /// What there is to tell the operator.
-    pub(super) fn story(&self) -> Option<&'static str> {
-        self.handed_to.as_ref().map(|_| SURVIVOR)
+    /// What there is to tell the operator, if this is a survivor.
+    pub(super) const fn story(&self) -> Option<&'static str> {
+        self.story
     }
 
     pub(super) const fn listens(&self) -> bool {

@@ -128,8 +128,19 @@ async fn who_has_the_state_and_no_share_shows_it_and_goes_on() {
     let term = std::fs::read(place.path().join("0/term")).unwrap();
     let term = Term::from_bytes(&term).unwrap();
     assert_eq!(term, word.term(shown));
-    let seats = loss.go_on(&term, place.path()).await;
-    until_settled(&seats, 2).await;
+
+    // It has no share of that committee either, whose other members have nothing.
+    let start = |index| Box::pin(loss.start(&term, place.path(), index));
+    let all = async { tokio::try_join!(start(1), start(2), start(3)) };
+    let started = tokio::select! {
+        started = tokio::time::timeout(PATIENCE, all) => started,
+        ended = without_share(&beacon) => panic!("{:?}", ended.err()),
+    };
+    let mut seats = Vec::from(<[Seat; 3]>::from(started.expect("all start").unwrap()));
+    // With its share it goes on from the store that it has lent.
+    seats.push(start(0).await.unwrap());
+    seats[3].submit(loss.shard.transfer(2)).await.unwrap();
+    until_settled(&seats, 3).await;
     stop_all(seats).await;
 }
 
