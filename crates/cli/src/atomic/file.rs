@@ -116,6 +116,10 @@ impl File {
             "shard {} is to trade and decide, and is no market",
             self.decider
         );
+        ensure!(
+            transaction.participant(ShardId::BEACON).is_none(),
+            "shard 0 has no accounts: a network's shards are numbered from 1"
+        );
         transaction.check_form(&Network::of(network))?;
         // What is paid to an account that does not exist is kept for it, and this one never would.
         let owners = transaction.owners();

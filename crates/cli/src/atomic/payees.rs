@@ -32,6 +32,10 @@ pub(super) async fn require_open(
             return Err(refused(error, &advice));
         };
         let client = Client::connect_by(endpoint, "--shard SHARD=URL").await?;
+        if client.info().await?.shard != Some(shard.0) {
+            let error = anyhow!("{endpoint} is no validator of shard {shard}");
+            return Err(Failure::new(Kind::Usage, error));
+        }
         let trust = Trust::of_shard(genesis, shard)?;
         if read_free(&client, &trust, &account).await?.0.is_some() {
             continue;

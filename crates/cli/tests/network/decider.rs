@@ -71,6 +71,8 @@ fn pay_strangers(one: &Shard, two: &Shard) {
     let (open, wrong) = (two.account().to_hex(), "ab".repeat(32));
     let ask = format!("--shard=2={}", two.committee.public(0));
     submit(&open, &[], (2, "--shard 2=URL"));
+    let other = format!("--shard=2={}", one.committee.public(0));
+    submit(&open, &[&other], (2, "is no validator of shard 2"));
     submit(&wrong, &[&ask], (2, "has no account there"));
     submit(&key(two), &[&ask], (2, &format!("its account is {open}")));
     submit(&open, &[&ask], (0, "It is handed in"));

@@ -87,6 +87,7 @@ fn what_is_wrong_with_a_file_is_said() {
             "BEN-KEY",
             "both for an owner and for an account",
         ),
+        ("shard = 1\naccount", "shard = 0\naccount", "no accounts"),
         ("[trade]", "[barter]", "barter"),
         ("2000.00", "2000.000000001", "2000.000000001"),
     ] {

@@ -87,6 +87,7 @@ pub(crate) async fn stand_by(
         committee,
         term,
         identity: &own,
+        shown: &shown,
     };
     let until = Instant::now() + AGAIN_AFTER;
     let waiting = async {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use quorate_files::config::Config;
 use quorate_rpc::beacon::v1::GetBeaconResponse;
+use quorate_store::tables::TablesError;
 use quorate_sync::Term;
 use quorate_types::{Committee, Encode, EpochProof, Genesis, Height, IdentityKey, ShardId};
 
@@ -13,10 +14,14 @@ use super::super::archive::Archive;
 use super::super::dealings::beacon;
 use super::super::error::NodeError;
 use super::super::founding::{GOES_ON, PAUSE, refounded, vouched_by};
+use super::super::standing_by::StandingBy;
 use super::super::store::{self, Owner};
 use super::ending::replayed;
 use super::write;
 use crate::carrier::{Remote, anchor, founded, known, word_for};
+
+/// What its operator is told while the shard is lost, and its store is as far as the beacon asks.
+const NEEDED: &str = "this shard has stopped; this validator has its state, and no share: let it run, and keep its data directory";
 
 /// A member of the committee that sits, as far as its data directory knows.
 pub(super) struct Stranded<'a> {
@@ -25,6 +30,7 @@ pub(super) struct Stranded<'a> {
     pub(super) committee: &'a Committee,
     pub(super) term: Option<&'a Term>,
     pub(super) identity: &'a IdentityKey,
+    pub(super) shown: &'a StandingBy,
 }
 
 impl Stranded<'_> {
@@ -64,10 +70,18 @@ impl Stranded<'_> {
             let known = known(remote, &answer, shard).ok().filter(|it| it.is_lost);
             let named = self.named(remote, &answer).await;
             if known.is_none() && named.is_none() {
+                self.shown.tell_of_survivor(None);
                 continue;
             }
             if read.is_none() {
-                read = tokio::task::block_in_place(|| self.read())?;
+                read = match tokio::task::block_in_place(|| self.read()) {
+                    // An operator's command has them for the moment.
+                    Err(NodeError::Tables(TablesError::AlreadyOpen)) => continue,
+                    found => found?,
+                };
+                if let Some(height) = read.as_ref().map(Archive::certified) {
+                    tracing::info!(%height, "this store is certified up to this height");
+                }
             }
             let Some(archive) = &read else {
                 break;
@@ -84,6 +98,8 @@ impl Stranded<'_> {
                     return Ok(next);
                 }
             }
+            let is_needed = known.is_some_and(|known| archive.certified() >= known.height);
+            self.shown.tell_of_survivor(is_needed.then_some(NEEDED));
             let newest = archive.certificate(archive.certified())?;
             if let Some((height, word)) =
                 newest.zip(known).and_then(|(it, known)| anchor(it, known))
