@@ -273,13 +273,22 @@ async fn an_equal_payment_at_a_validator_that_has_just_started_is_another_one() 
         (&1.into(), &"certified".into())
     );
 
-    // A number that the payer has counted waits for a validator that knows of neither payment.
-    (0..3).for_each(|index| committee.kill(index));
+    // A number that the payer has counted waits for a validator that knows of neither payment. The others only sleep: after a start
+    // they would tell of earlier heights.
+    let height = committee.highest(&[0]).await;
+    committee.reach(&[1, 2], height).await;
+    let others = [0, 1, 2].map(|index| Pid::from_raw(committee.pid(index).cast_signed()));
+    let signal = |signal| {
+        for pid in others {
+            kill(pid, signal).unwrap();
+        }
+    };
+    signal(Signal::SIGSTOP);
     committee.run(3);
     committee.reach(&[3], 0).await;
     let counted = ["--sequence", "2", "--endpoint", &committee.public(3)];
     let paying = telling(&[&what[..], &keys, &counted].concat(), "has caught up");
-    (0..3).for_each(|index| committee.run(index));
+    signal(Signal::SIGCONT);
     let paid = json(&paying.wait_with_output().unwrap().stdout);
     assert_eq!(paid["status"], "certified", "{paid}");
 }

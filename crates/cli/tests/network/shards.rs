@@ -182,6 +182,10 @@ async fn money_crosses_whoever_is_killed() {
         (&Value::Array(vec![]), &Value::from(2))
     );
 
+    for shard in [&one, &two] {
+        let height = shard.committee.highest(&ALL).await;
+        shard.committee.reach(&[0], height).await;
+    }
     let status = ["--json", "shard", "status", "--genesis", &genesis];
     let listeners =
         [&one, &two].map(|shard| format!("{}={}", shard.genesis.shard, shard.committee.public(0)));

@@ -1,6 +1,6 @@
 //! Committees of real validators in one process, on directories of their own.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -258,6 +258,15 @@ impl Committee {
         config
     }
 
+    /// Waits until a member's address for peers is free: a start that is dropped listens there until its connections have ended.
+    pub(crate) async fn until_free(&self, index: u16) {
+        let address = self.config(index).listen.peer;
+        until("an address is free", || async {
+            TcpListener::bind(address).is_ok()
+        })
+        .await;
+    }
+
     /// A configuration for a validator that runs alone: every port is free.
     pub(crate) fn lone_config(&self, index: u16, data_dir: impl Into<PathBuf>) -> Config {
         let mut config = self.config(index);
@@ -305,7 +314,9 @@ impl Committee {
         index: u16,
         log_disk: MemoryDisk,
     ) -> Result<Seat, NodeError> {
-        let (config, how) = (self.config(index), StartOptions::default());
+        let (mut config, how) = (self.config(index), StartOptions::default());
+        // It goes on block by block, however far the others have come meanwhile.
+        config.sync.behind_heights = u64::MAX;
         let node = Node::start_on(config, self.secrets(index), log_disk, None, how);
         node.await.map(Seat::new)
     }

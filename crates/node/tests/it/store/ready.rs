@@ -18,11 +18,12 @@ async fn is_serving(seat: &Seat) -> bool {
 /// Waits until the validator waits for this, and tells so everywhere.
 async fn until_it_waits(seat: &Seat, wait: &str) {
     until(wait, || async {
-        seat.status().await.waits_for == wait && is_serving(seat).await == wait.is_empty()
+        let (status, is_ready) = (seat.status().await, wait.is_empty());
+        status.waits_for == wait
+            && status.info.unwrap().ready == Some(is_ready)
+            && is_serving(seat).await == is_ready
     })
     .await;
-    let info = seat.status().await.info.unwrap();
-    assert_eq!(info.ready, Some(wait.is_empty()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
