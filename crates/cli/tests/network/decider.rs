@@ -52,33 +52,6 @@ fn answers(
     output.stdout
 }
 
-/// Shard 1's owner pays somebody who does not sign, whose account must be open.
-fn pay_strangers(one: &Shard, two: &Shard) {
-    let key = |shard: &Shard| shard.genesis.allocations[0].owner.to_hex();
-    let submit = |account: &str, more: &[&str], (code, why): (i32, &str)| {
-        let file = one.committee.path("stranger.toml").display().to_string();
-        let text = format!(
-            "decider = 2\nexpiry = 0\npays = [{{ shard = 1, owner = '{}', atoms = '7' }}]\n\
-             gets = [{{ shard = 2, account = '{account}', atoms = '7' }}]",
-            key(one)
-        );
-        std::fs::write(&file, text).unwrap();
-        let output = one.try_atomic(&["submit", &file, "--from-key"], more);
-        let story = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{story}");
-        assert!(story.contains(why), "{story}");
-    };
-    let (open, wrong) = (two.account().to_hex(), "ab".repeat(32));
-    let ask = format!("--shard=2={}", two.committee.public(0));
-    submit(&open, &[], (2, "--shard 2=URL"));
-    let other = format!("--shard=2={}", one.committee.public(0));
-    submit(&open, &[&other], (2, "is no validator of shard 2"));
-    submit(&wrong, &[&ask], (2, "has no account there"));
-    submit(&key(two), &[&ask], (2, &format!("its account is {open}")));
-    submit(&open, &[&ask], (0, "It is handed in"));
-    submit(&wrong, &["--unopened"], (0, "It is handed in"));
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hold_ends_with_a_cancel() {
     let directory = tempfile::tempdir().unwrap();
@@ -108,8 +81,6 @@ async fn a_hold_ends_with_a_cancel() {
     let shown: serde_json::Value = serde_json::from_slice(&shown).unwrap();
     assert_eq!(shown["error"]["never_commits"], true);
     assert_eq!(one.shown()["free"][0]["atoms"], left, "no fee");
-
-    pay_strangers(&one, &two);
 }
 
 #[tokio::test(flavor = "multi_thread")]

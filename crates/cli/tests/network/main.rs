@@ -32,6 +32,7 @@ mod market;
 mod newcomer;
 mod operator;
 mod pair;
+mod payees;
 mod paying;
 mod pinned;
 mod proof;
