@@ -17,7 +17,7 @@ use std::ops::Bound;
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 
 use quorate_consensus::Checkpoint;
-use quorate_ledger::{Execution, Snapshot};
+use quorate_ledger::{Execution, Ledger, Snapshot};
 use quorate_store::tables::{Batch, Tables};
 use quorate_store::wal::Position;
 use quorate_sync::{CommitRecord, Withdrawal};
@@ -152,28 +152,28 @@ impl ArchiveBatch {
 }
 
 impl Archive {
+    /// What the tables hold. The ledger stands at their checkpoint.
     pub(crate) fn new(
-        tables: Arc<Tables>,
-        state: Snapshot,
-        head: &Header,
-        certified: Height,
-        lowest: Height,
+        tables: &Arc<Tables>,
+        restored: &Restored,
+        ledger: &Ledger,
         lowest_receipts: Height,
     ) -> Self {
+        let head = ledger.head();
         let recent = Recent {
             lowest_receipts,
             head: head.height,
             transactions_total: head.transactions_total,
-            certified,
-            lowest,
+            certified: restored.certified,
+            lowest: restored.lowest,
             executed: PagedMap::new(),
             late_signatures: PagedMap::new(),
-            snapshots: PagedMap::from([(head.height, state)]),
+            snapshots: PagedMap::from([(head.height, ledger.snapshot())]),
             outcomes: HashMap::new(),
             changes: PagedMap::new(),
         };
         Self {
-            tables,
+            tables: Arc::clone(tables),
             recent: RwLock::new(recent),
             has_new_gap: Mutex::new(false),
         }

@@ -57,7 +57,7 @@ const VERIFIERS: usize = 2;
 const RETRY_START: Duration = Duration::from_secs(1);
 
 impl Node {
-    /// Opens the store, recovers, and joins the committee.
+    /// Opens the store, recovers, and joins the committee. A start that is dropped closes its listeners in the background.
     ///
     /// # Errors
     /// [`NodeError`]: nothing was left running.
@@ -198,14 +198,7 @@ impl Node {
         let ledger = recovery::ledger(&genesis, &restored, &opened.tables)?;
         let rules = ledger.snapshot().rules_number();
         knowledge::require(rules, known_rules)?;
-        let archive = Archive::new(
-            Arc::clone(&opened.tables),
-            ledger.snapshot(),
-            ledger.head(),
-            restored.certified,
-            restored.lowest,
-            floor.receipts,
-        );
+        let archive = Archive::new(&opened.tables, &restored, &ledger, floor.receipts);
         metrics.certified_height.set(gauge(restored.certified.0));
         let randomness = Randomness::open(&genesis, &opened.tables)?;
         let (answers_in, answers) = mpsc::unbounded_channel();

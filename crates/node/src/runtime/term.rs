@@ -7,7 +7,7 @@
 
 mod ending;
 mod leaving;
-mod stranded;
+mod showing;
 mod survivor;
 mod word;
 

@@ -111,14 +111,7 @@ fn prune_tables(
         return Ok(0);
     };
     let ledger = recovery::ledger(genesis, &restored, tables)?;
-    let archive = Archive::new(
-        Arc::clone(tables),
-        ledger.snapshot(),
-        ledger.head(),
-        restored.certified,
-        restored.lowest,
-        freed.lowest_receipts,
-    );
+    let archive = Archive::new(tables, &restored, &ledger, freed.lowest_receipts);
     let target = checkpoint.height.0.saturating_sub(keep.receipt_heights);
     loop {
         let mut batch = ArchiveBatch::at(checkpoint.height, Batch::new());

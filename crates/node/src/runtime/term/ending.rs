@@ -15,12 +15,12 @@ use quorate_types::{
 };
 use quorate_validator::{Effect, Input, KeyError, Logged, Resume, Validator};
 
-use super::super::archive::{Archive, ArchiveBatch, Seals, put_certificate};
+use super::super::archive::{Archive, ArchiveBatch, Restored, Seals, put_certificate};
 use super::super::error::NodeError;
 use super::super::pruning::Floor;
 use super::super::store::Owner;
 use super::super::{recovery, waiting};
-use super::{record, sat_before};
+use super::{record, recorded, sat_before};
 
 /// Everything up to the commit that a term begins after. The ledger stands there.
 pub(crate) fn last_batch(archive: &Archive, term: &Term) -> Result<ArchiveBatch, NodeError> {
@@ -73,20 +73,37 @@ pub(crate) fn reach(
     Ok(true)
 }
 
-/// All that a member's store has of a committee's term, with the log's heights in memory. None if the log is of another term.
+/// All that a store has of a committee's term, with the log's heights in memory. None if it is of another term.
 pub(super) fn replayed(
     Owner { genesis, identity }: Owner<'_>,
     committee: &Committee,
     tables: &Arc<Tables>,
     wal: &Wal<AnyDisk>,
 ) -> Result<Option<Archive>, NodeError> {
-    let is_its = sat_before(tables, genesis)?.as_ref() == Some(committee);
-    let Some(me) = committee.index_of(identity).filter(|_| is_its) else {
+    let Some(sat) = sat_before(tables, genesis)? else {
+        // The tables stand where a term begins, and the log has nothing of that.
+        if recorded(tables)?.is_none_or(|term| term.committee != *committee) {
+            return Ok(None);
+        }
+        let (.., archive) = at_checkpoint(genesis, tables)?;
+        return Ok(Some(archive));
+    };
+    let Some(me) = committee.index_of(identity).filter(|_| sat == *committee) else {
         return Ok(None);
     };
     let replay = Replay::of(genesis, committee, me, None, tables, wal)?;
     replay.certify()?;
     Ok(Some(replay.archive))
+}
+
+fn at_checkpoint(
+    genesis: &Genesis,
+    tables: &Arc<Tables>,
+) -> Result<(Restored, Ledger, Archive), NodeError> {
+    let restored = Archive::restore(tables)?;
+    let ledger = recovery::ledger(genesis, &restored, tables)?;
+    let archive = Archive::new(tables, &restored, &ledger, Floor::restore(tables)?.receipts);
+    Ok((restored, ledger, archive))
 }
 
 /// A log that is read to the end of its term.
@@ -116,16 +133,7 @@ impl Replay {
         tables: &Arc<Tables>,
         wal: &Wal<AnyDisk>,
     ) -> Result<Self, NodeError> {
-        let restored = Archive::restore(tables)?;
-        let ledger = recovery::ledger(genesis, &restored, tables)?;
-        let archive = Archive::new(
-            Arc::clone(tables),
-            ledger.snapshot(),
-            ledger.head(),
-            restored.certified,
-            restored.lowest,
-            Floor::restore(tables)?.receipts,
-        );
+        let (restored, ledger, archive) = at_checkpoint(genesis, tables)?;
         let checkpoint = restored.checkpoint.as_ref();
         let gc_round = checkpoint.map_or(Round(0), |checkpoint| checkpoint.gc_round);
         let resume = Resume {

@@ -23,7 +23,7 @@ use super::super::newcomer::Newcomer;
 use super::super::seats::{kept, may_sit};
 use super::super::standing_by::{StandingBy, warn_of_taken};
 use super::super::sync::{Client, client};
-use super::stranded::Stranded;
+use super::showing::Showing;
 use super::word::Word;
 use super::{verified, write};
 use crate::StartOptions;
@@ -81,7 +81,7 @@ pub(crate) async fn stand_by(
     }
     let rules = RulesNumber::NEWEST;
     let founder = Founder::new(config, genesis, secrets.duplicate(), rules)?;
-    let stranded = Stranded {
+    let showing = Showing {
         config,
         genesis,
         committee,
@@ -122,8 +122,8 @@ pub(crate) async fn stand_by(
     let found = tokio::select! {
         found = waiting => found,
         ended = word.outdated(config, genesis) => Err(ended),
-        // A survivor has the store open, and shows the beacon nothing.
-        ended = Box::pin(stranded.until_replaced()), if word.story().is_none() => Err(ended),
+        // Who hands the state over has the store open, and shows the beacon nothing.
+        ended = Box::pin(showing.until_replaced()), if word.story().is_none() => Err(ended),
         () = shown.stop_requested() => Err(NodeError::StopRequested),
         never = look_now_and_then(founder, |story| shown.tell_of_lost_shard(story)) => match never {},
     };

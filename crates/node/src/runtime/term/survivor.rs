@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use quorate_files::config::Config;
 use quorate_ledger::{Snapshot, StateChunk};
-use quorate_store::tables::Tables;
+use quorate_store::tables::{Tables, TablesError};
 use quorate_sync::{Point, Term, Withdrawal};
 use quorate_types::{Certificate, Genesis, Hash32, Header, Height, IdentityKey};
 
 use super::super::archive::stored::stored_certificate;
 use super::super::archive::{Archive, withdrawals};
 use super::super::error::NodeError;
+use super::super::founding::PAUSE;
 use super::super::recovery;
 use super::super::store::{self, Owner};
 use super::{entered, reach};
@@ -28,9 +29,30 @@ pub(super) struct Survivor {
 }
 
 impl Survivor {
-    /// None unless the term is a lost shard's, this validator has never run in it, and its store gets to where that begins.
+    /// None unless the term is a lost shard's, this validator has never run in it, and its store gets to where that begins. Waits while
+    /// an operator's command has the tables.
+    pub(super) async fn open_when_free(
+        config: &Config,
+        genesis: &Genesis,
+        identity: &IdentityKey,
+        term: &Term,
+    ) -> Result<Option<Self>, NodeError> {
+        let mut told = false;
+        loop {
+            match Self::open(config, genesis, identity, term) {
+                Err(error @ NodeError::Tables(TablesError::AlreadyOpen)) => {
+                    if !std::mem::replace(&mut told, true) {
+                        tracing::warn!(%error, "the lost shard's state is read once the store is free");
+                    }
+                    tokio::time::sleep(PAUSE).await;
+                }
+                opened => return opened,
+            }
+        }
+    }
+
     #[inline]
-    pub(super) fn open(
+    fn open(
         config: &Config,
         genesis: &Genesis,
         identity: &IdentityKey,

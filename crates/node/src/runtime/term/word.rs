@@ -75,7 +75,7 @@ impl Word {
             address: address.into(),
             error,
         })?;
-        match Survivor::open(config, genesis, &own, term) {
+        match Survivor::open_when_free(config, genesis, &own, term).await {
             Ok(None) => {}
             Ok(Some(survivor)) => {
                 let story = term

@@ -1,6 +1,7 @@
 //! The committee that goes on has nobody who sat before.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use quorate_files::keystore::Passphrase;
 
@@ -14,6 +15,54 @@ impl Loss {
             ..self.fresh.config(index)
         }
     }
+}
+
+/// The first member, with the store that it has below `place`, and no share.
+async fn without_share(loss: &Loss, place: &Path, beacon: &Beacon) -> Result<Seat, NodeError> {
+    let mut config = beacon.known_to(loss.shard.config(0));
+    config.data_dir = place.join("0");
+    let secrets = Secrets {
+        share: None,
+        ..loss.shard.secrets(0)
+    };
+    stand_by(config, secrets).await
+}
+
+/// That member shows a beacon which has stopped the shard a certificate of `last` or later, and takes the term that begins there.
+async fn show_and_give_way(loss: &Loss, place: &Path, last: &Header) -> (Term, Beacon) {
+    // Its record names the first committee still.
+    let beacon = Beacon::stopping(loss.word_for(Epoch(0), last, &loss.shard));
+    let shown = tokio::select! {
+        shown = beacon.until_shown() => shown,
+        ended = without_share(loss, place, &beacon) => panic!("{:?}", ended.err()),
+    };
+    assert!(shown.header.height >= last.height, "{shown:?}");
+    loss.shard.until_free(0).await;
+
+    let word = loss.word(&shown.header, &loss.shard);
+    let beacon = Beacon::saying(word.clone());
+    let ended = tokio::time::timeout(PATIENCE, without_share(loss, place, &beacon)).await;
+    let ended = ended.expect("it hears of them").err();
+    assert!(
+        matches!(ended, Some(NodeError::TermOver { epoch: EPOCH })),
+        "{ended:?}"
+    );
+    let term = std::fs::read(place.join("0/term")).unwrap();
+    let term = Term::from_bytes(&term).unwrap();
+    assert_eq!(term, word.term(shown));
+    (term, beacon)
+}
+
+/// It has no share of that term either, whose other members have nothing, and start with what it gives them.
+async fn hand_over(loss: &Loss, place: &Path, term: &Term, beacon: &Beacon) -> Vec<Seat> {
+    let start = |index| Box::pin(loss.start(term, place, index));
+    let all = async { tokio::try_join!(start(1), start(2), start(3)) };
+    let started = tokio::select! {
+        started = tokio::time::timeout(PATIENCE, all) => started,
+        ended = without_share(loss, place, beacon) => panic!("{:?}", ended.err()),
+    };
+    loss.shard.until_free(0).await;
+    <[Seat; 3]>::from(started.expect("all start").unwrap()).into()
 }
 
 async fn stand_by(config: Config, secrets: Secrets) -> Result<Seat, NodeError> {
@@ -96,51 +145,36 @@ async fn who_has_the_state_and_no_share_shows_it_and_goes_on() {
     stop_all(vec![alone]).await;
     assert!(last.height.0 > loss.checkpoint(), "only its log gets there");
     let place = loss.copy(&[0]);
-    let without_share = |beacon: &Beacon| {
-        let mut config = beacon.known_to(loss.shard.config(0));
-        config.data_dir = place.path().join("0");
-        let secrets = loss.shard.secrets(0);
-        stand_by(
-            config,
-            Secrets {
-                share: None,
-                ..secrets
-            },
-        )
-    };
-
-    // The beacon has stopped the shard, and its record names the first committee still.
-    let beacon = Beacon::stopping(loss.word_for(Epoch(0), &last, &loss.shard));
-    let shown = tokio::select! {
-        shown = beacon.until_shown() => shown,
-        ended = without_share(&beacon) => panic!("{:?}", ended.err()),
-    };
-    assert!(shown.header.height >= last.height, "{shown:?}");
-
-    let word = loss.word(&shown.header, &loss.shard);
-    let beacon = Beacon::saying(word.clone());
-    let ended = tokio::time::timeout(PATIENCE, without_share(&beacon)).await;
-    let ended = ended.expect("it hears of them").err();
-    assert!(
-        matches!(ended, Some(NodeError::TermOver { epoch: EPOCH })),
-        "{ended:?}"
-    );
-    let term = std::fs::read(place.path().join("0/term")).unwrap();
-    let term = Term::from_bytes(&term).unwrap();
-    assert_eq!(term, word.term(shown));
-
-    // It has no share of that committee either, whose other members have nothing.
-    let start = |index| Box::pin(loss.start(&term, place.path(), index));
-    let all = async { tokio::try_join!(start(1), start(2), start(3)) };
-    let started = tokio::select! {
-        started = tokio::time::timeout(PATIENCE, all) => started,
-        ended = without_share(&beacon) => panic!("{:?}", ended.err()),
-    };
-    let mut seats = Vec::from(<[Seat; 3]>::from(started.expect("all start").unwrap()));
+    let (term, beacon) = show_and_give_way(&loss, place.path(), &last).await;
+    let mut seats = hand_over(&loss, place.path(), &term, &beacon).await;
     // With its share it goes on from the store that it has lent.
-    seats.push(start(0).await.unwrap());
+    seats.push(loss.start(&term, place.path(), 0).await.unwrap());
     seats[3].submit(loss.shard.transfer(2)).await.unwrap();
     until_settled(&seats, 3).await;
+    stop_all(seats).await;
+}
+
+/// It has ended a term, and has no share of the next, which has certified nothing.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_store_that_stands_at_a_turn_is_shown_and_handed_over() {
+    let loss = Loss::new(320, RulesNumber::FIRST).paced(Committee::calm);
+    let end = loss.turn(&[]).await;
+    let place = loss.copy(&[0]);
+    let turned = std::fs::read(place.path().join("0/term")).unwrap();
+    let last = Term::from_bytes(&turned).unwrap().certificate.header;
+    let (term, beacon) = show_and_give_way(&loss, place.path(), &last).await;
+    assert_eq!(term.committee.start().height.0, end);
+
+    // An operator's command has the tables when it starts again.
+    let tables = std::fs::File::open(place.path().join("0/tables.redb")).unwrap();
+    tables.lock().unwrap();
+    let command = async move {
+        tokio::time::sleep(Duration::from_millis(500)).await;
+        drop(tables);
+    };
+    let (seats, ()) = tokio::join!(hand_over(&loss, place.path(), &term, &beacon), command);
+    seats[0].submit(loss.shard.transfer(1)).await.unwrap();
+    until_settled(&seats, 2).await;
     stop_all(seats).await;
 }
 
@@ -180,6 +214,7 @@ async fn the_history_is_handed_over_in_a_later_term_too() {
         ended = survive() => panic!("{:?}", ended.err()),
     };
     stop_all(vec![member]).await;
+    loss.shard.until_free(0).await;
 
     // A real turn would take a whole beacon. So the same committee is named as at a turn.
     word.record.shards[0].committee = word.committee.clone().starting(TermStart::default()).hash();

@@ -1,6 +1,6 @@
-//! A member that has lost its share and kept its store. It cannot run, and may be the only one with the state if its shard is lost. So
-//! it does for the beacon what a running member does, which takes no share: it shows its newest certificate, and gives way to the
-//! committee that the record names (SH20).
+//! A survivor that cannot run: it has lost its share, or has left, and has kept its store. It may be the only one with the state if its
+//! shard is lost. So it does for the beacon what a running member does, which takes no share: it shows its newest certificate, and gives
+//! way to the committee that the record names (SH20).
 
 use std::sync::Arc;
 
@@ -23,8 +23,8 @@ use crate::carrier::{Remote, anchor, founded, known, word_for};
 /// What its operator is told while the shard is lost, and its store is as far as the beacon asks.
 const NEEDED: &str = "this shard has stopped; this validator has its state, and no share: let it run, and keep its data directory";
 
-/// A member of the committee that sits, as far as its data directory knows.
-pub(super) struct Stranded<'a> {
+/// A validator that stands by, and the committee that sits as far as its data directory knows.
+pub(super) struct Showing<'a> {
     pub(super) config: &'a Config,
     pub(super) genesis: &'a Genesis,
     pub(super) committee: &'a Committee,
@@ -33,9 +33,9 @@ pub(super) struct Stranded<'a> {
     pub(super) shown: &'a StandingBy,
 }
 
-impl Stranded<'_> {
+impl Showing<'_> {
     /// Resolves once another committee goes on from a height of this store, with why the validator must start again. Never, for
-    /// whoever is no such member.
+    /// whoever has no store of that committee's term.
     pub(super) async fn until_replaced(self) -> NodeError {
         match self.follow().await {
             Ok(Some(term)) => {
@@ -55,7 +55,6 @@ impl Stranded<'_> {
         let shard = self.genesis.shard;
         if !self.genesis.is_drawn()
             || shard == ShardId::BEACON
-            || self.committee.index_of(self.identity).is_none()
             || store::lacks_log(&self.config.data_dir)?
         {
             return Ok(None);
@@ -84,6 +83,7 @@ impl Stranded<'_> {
                 }
             }
             let Some(archive) = &read else {
+                tracing::info!("this store is of an earlier term: the beacon is shown nothing");
                 break;
             };
             if let Some((record, committee)) = named
@@ -127,7 +127,7 @@ impl Stranded<'_> {
         (committee.epoch() == epoch).then_some((record, committee))
     }
 
-    /// What the store has of this committee's term. None if that never began there.
+    /// What the store has of this committee's term. None if it does not reach to where that begins.
     #[inline]
     fn read(&self) -> Result<Option<Archive>, NodeError> {
         let (genesis, identity) = (self.genesis, self.identity);
