@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use quorate_console::change::progress;
 use quorate_console::client::Client;
 use quorate_console::keys;
@@ -427,6 +429,49 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     committee.kill(0);
     let height = committee.highest(&[1, 2, 3]).await;
     committee.reach(&[1, 2, 3], height + 20).await;
+}
+
+/// Whoever is lost needs answers of all three others, and one of them is off.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_disk_counts_for_no_share_that_was_made_after_it() {
+    let mut committee = Committee::start();
+    committee.reach(&ALL, 5).await;
+    let mut config = Config::read(&committee.config(3)).unwrap();
+    config.enrol_at = Some(committee.public(1));
+    std::fs::write(committee.config(3), config.to_toml()).unwrap();
+    lose_disk(&mut committee);
+    std::fs::remove_file(&config.share_keystore).unwrap();
+
+    committee.run_with(3, &["--lost-disk"]);
+    until_said(&committee, "enrolled for the next committee").await;
+    turn_and_lose_the_first(&mut committee, 1).await;
+    let height = committee.highest(&[1, 2]).await;
+    committee.reach(&[1, 2, 3], height + 10).await;
+
+    // The key that this start finds may be a copy, from before a share was made with it and used.
+    committee.run(0);
+    lose_disk(&mut committee);
+    committee.run_with(3, &["--lost-disk"]);
+    until_said(&committee, "enrolled for the next committee").await;
+    committee.kill(3);
+    std::fs::remove_file(committee.path("validator-3/log.txt")).unwrap();
+    committee.run_with(3, &["--lost-disk"]);
+    until_said(&committee, "enrolled for the next committee").await;
+    turn_and_lose_the_first(&mut committee, 2).await;
+    let admin = format!("http://{}", committee.listen(3).admin);
+    let status = || String::from_utf8(finished(&["status", "--admin", &admin]).stdout).unwrap();
+    let is_lost = async || status().contains("as after a lost disk");
+    until("the wait for the first", status, is_lost).await;
+}
+
+/// The committee turns while its last member sleeps, which wakes up when the first one is gone.
+async fn turn_and_lose_the_first(committee: &mut Committee, epoch: u64) {
+    let last = Pid::from_raw(committee.pid(3).cast_signed());
+    kill(last, Signal::SIGSTOP).unwrap();
+    name_the_same(committee);
+    until_in_epoch(committee, &[0, 1, 2], epoch).await;
+    committee.kill(0);
+    kill(last, Signal::SIGCONT).unwrap();
 }
 
 /// All have lost power, and the one that had not made its share yet is back long before the others.

@@ -9,6 +9,7 @@ use tonic::transport::Channel;
 
 use super::options::{StartOptions, pool_limits};
 use super::seat::Seat;
+use crate::kept;
 use crate::metrics::Metrics;
 use crate::runtime::archive::{Archive, Restored};
 use crate::runtime::error::NodeError;
@@ -34,9 +35,14 @@ impl Past {
         if how.marked && seat.term.is_none() {
             started::check(config, how.lost_disk)?;
         }
+        let share = &config.share_keystore;
+        let is_new = how.had_no_keys
+            && kept::shares(&config.data_dir).contains(share)
+            && !started::has_mark(share);
+        let told = how.lost_disk && !is_new;
         let lost_disk = match how.marked {
-            true => started::keep_loss(config, how.lost_disk)?,
-            false => how.lost_disk,
+            true => started::keep_loss(config, told)?,
+            false => told,
         };
         Ok(Self { ran, lost_disk })
     }
