@@ -13,6 +13,7 @@ use quorate_types::{
 };
 
 use super::api::{read, receipts, state_value};
+use super::archive::withdrawals;
 use super::lanes::Lane;
 use super::shared::Shared;
 use super::submit::RETRY_POOL;
@@ -71,6 +72,12 @@ impl Shared {
         }
     }
 
+    /// Whether there is a receipt of a market's operation. That of a withdrawal outlives the others.
+    fn has_executed(&self, id: &TransactionId) -> bool {
+        matches!(self.archive.outcome(id), Ok(Some(_)))
+            || matches!(withdrawals::of(&self.tables, id), Ok(Some(_)))
+    }
+
     /// Admits operations of a market, in order.
     pub(super) fn submit_operations(
         &self,
@@ -110,7 +117,7 @@ impl Shared {
                         | RejectCode::AlreadySettled
                         | RejectCode::DoneAlready
                         | RejectCode::BundleStale,
-                    )) if matches!(self.archive.outcome(&id), Ok(Some(_))) => Ok(id.into()),
+                    )) if self.has_executed(&id) => Ok(id.into()),
                     Err(AdmissionError::Rejected(code)) => Err(SubmitError::Rejected(code)),
                 });
             }

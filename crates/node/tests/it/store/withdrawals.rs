@@ -144,6 +144,9 @@ async fn a_withdrawal_is_proved_after_pruning_and_by_who_joins() {
         for id in &ids {
             until("the withdrawal is proved", || proves(&market, seat, *id)).await;
         }
+        // Who hands it in again is told of the first time.
+        let again = market.apply(seat, &withdrawal(&market, 1)).await;
+        assert_eq!(again.outcome.unwrap().height, height);
     }
     stop_all(seats).await;
 }
