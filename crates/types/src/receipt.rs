@@ -226,7 +226,7 @@ reject_codes! {
     /// The account would be below initial margin.
     InitialMargin = 4001, "the account would be below initial margin";
     /// Something pending could fail, or a line granted would not be covered.
-    RobustMargin = 4002, "something pending could fail";
+    RobustMargin = 4002, "margin could fall short, now or by something that is pending";
     /// The account is short of initial margin, and this does not reduce its risk.
     NotRiskReducing = 4003, "short of initial margin, and this does not reduce risk";
     /// The instrument's open interest would exceed its cap.

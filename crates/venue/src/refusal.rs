@@ -19,7 +19,9 @@ pub enum Refusal {
     )]
     BadLogin,
     /// The venue has not heard from the chain yet, or not for long; or batches of a lost journal may still come.
-    #[error("the venue does not know the market's state: try again in a moment")]
+    #[error(
+        "the venue does not know the market's state, or waits after a lost journal: try again in a moment"
+    )]
     NotReady,
     /// Too much waits to be certified.
     #[error("too many trades wait for the chain: try again in a moment")]
