@@ -23,6 +23,7 @@ contract QuorateVault {
     /// Verifies what the market's chain says. Set once, by who has deployed the vault: the chain's genesis names the vault, so that it
     /// must be there first.
     QuorateLight public light;
+    /// `quorate ethereum` reads it out of the third place of storage.
     bytes32 public chain;
 
     uint128 private constant CAP_MAX = 1 << 91;

@@ -92,7 +92,8 @@ impl Quorate {
     }
 }
 
-/// Serves Ethereum's nodes. Under `/again` an execution node tells of the first deposit as if it were the second one, too.
+/// Serves Ethereum's nodes. Under `/again` an execution node tells of the first deposit as if it were the second one, too. Under
+/// `/other` the vault is open for another chain.
 fn serve(nodes: Arc<Mutex<Nodes>>) -> String {
     let server = Server::http("127.0.0.1:0").unwrap();
     let url = format!("http://{}", server.server_addr());
@@ -111,6 +112,9 @@ fn serve(nodes: Arc<Mutex<Nodes>>) -> String {
             let mut answer = nodes.lock().unwrap().answer(request.url(), &body);
             if lies && body.contains("eth_getStorageAt") {
                 answer = answer.map(|answer| answer.replace(&number(1), &number(2)));
+            }
+            if request.url() == "/other" && body.contains("\"0x2\"") {
+                answer = Some(json!({ "result": format!("0x{}", "07".repeat(32)) }).to_string());
             }
             let code = if answer.is_some() { 200 } else { 404 };
             let response = Response::from_string(answer.unwrap_or_default());
@@ -213,6 +217,11 @@ fn main() {
     );
     let unlisted = quorate.told(&format!("{withdraw} --asset 1")).unwrap_err();
     assert!(unlisted.contains("does not list asset 1"), "{unlisted}");
+    let to_token = withdraw.replace(&friend.to_hex(), &token.to_hex());
+    let to_token = quorate.told(&to_token).unwrap_err();
+    assert!(to_token.contains("the token's own contract"), "{to_token}");
+    let foreign = quorate.told(&format!("{withdraw}/other")).unwrap_err();
+    assert!(foreign.contains("is open for chain 0707"), "{foreign}");
     let refused = quorate.told(&withdraw).unwrap_err();
     let release = format!("margin release --asset {ASSET} --amount {PAID_OUT} {from}");
     assert!(refused.trim_end().ends_with(&release), "{refused}");

@@ -11,8 +11,8 @@ use alloc::vec::Vec;
 
 use quorate_crypto::bls::{G1, Scalar, hash_to_g2};
 use quorate_types::{
-    AssetId, EthereumAddress, EthereumFork, EthereumForks, EthereumGenesis, EthereumLayout,
-    EthereumPreset, EthereumStart, Hash32, IdentityKey,
+    AssetId, ChainId, EthereumAddress, EthereumFork, EthereumForks, EthereumGenesis,
+    EthereumLayout, EthereumPreset, EthereumStart, Hash32, IdentityKey,
 };
 
 use crate::api::{
@@ -127,6 +127,14 @@ impl Mock {
             forks: self.forks.clone(),
             start: self.start(),
         }
+    }
+
+    /// Opens the vault for a chain, which stands in the third place of its storage.
+    pub fn open(&mut self, chain: ChainId) {
+        let mut place = Hash32::ZERO;
+        place.0[31] = 2;
+        let words = self.storage.entry(self.vault).or_default();
+        words.insert(place, Hash32(chain.0));
     }
 
     /// Pays into the vault.

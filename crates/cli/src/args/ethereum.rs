@@ -67,7 +67,8 @@ pub(crate) struct EthereumWithdrawArgs {
     /// The asset, of those that the vault lists: it cannot pay others.
     #[arg(long, default_value = "0", value_parser = asset_id)]
     pub(crate) asset: AssetId,
-    /// An execution node of Ethereum's, which is asked first whether the vault lists the asset. Without it nothing checks that.
+    /// An execution node of Ethereum's, which is asked first whether the vault is open for this chain, and lists the asset. Without
+    /// it nothing checks that.
     #[arg(long, value_name = "URL")]
     pub(crate) execution: Option<String>,
     /// How many atoms.

@@ -11,7 +11,9 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::tell;
 use quorate_console::trust::Trust;
 use quorate_settlement::{Account, Body, BudgetKey, Operation, SignedOperation, Signer};
-use quorate_types::{AccountId, Decode, DomainTag, Encode, EntryKey, Round, TransactionId};
+use quorate_types::{
+    AccountId, ChainId, Decode, DomainTag, Encode, EntryKey, Round, TransactionId,
+};
 
 use super::account::meant_by_key;
 use super::entry::entry;
@@ -31,6 +33,10 @@ impl Market {
         let client = Client::connect(endpoint).await?;
         let trust = Trust::establish(trust.genesis.as_deref(), &client).await?;
         Ok(Self { client, trust })
+    }
+
+    pub(crate) fn chain(&self) -> ChainId {
+        self.trust.key.chain()
     }
 
     /// What it keeps under a key.
@@ -59,7 +65,7 @@ impl Market {
             }
         };
         let operation = Operation {
-            chain: self.trust.key.chain(),
+            chain: self.chain(),
             shard: self.trust.key.shard(),
             signers: vec![Signer {
                 account,

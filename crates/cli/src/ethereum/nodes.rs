@@ -10,10 +10,11 @@ use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
+use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::tls;
 use quorate_ethereum::api::{AccountProof, Answer, Hex, LightClientBootstrap, LightClientUpdate};
 use quorate_ethereum::{Deposit, keccak256};
-use quorate_types::{AssetId, EthereumAddress, Hash32, IdentityKey};
+use quorate_types::{AssetId, ChainId, EthereumAddress, Hash32, IdentityKey};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
@@ -175,12 +176,17 @@ impl ExecutionNode {
             .with_context(|| format!("{method} answers something else"))
     }
 
+    /// A word of the vault's storage. Its `place` is in hexadecimal digits.
+    async fn stored(&self, place: &str, block: &str) -> anyhow::Result<[u8; 32]> {
+        let params = json!([format!("0x{}", self.vault), format!("0x{place}"), block]);
+        let word: Hex<32> = self.call("eth_getStorageAt", params).await?;
+        Ok(word.0)
+    }
+
     /// How many deposits the vault had after a block: the length of the array that stands first in its storage.
     pub(super) async fn count(&self, block: u64) -> anyhow::Result<u64> {
-        let vault = format!("0x{}", self.vault);
-        let params = json!([vault, "0x0", format!("0x{block:x}")]);
-        let word: Hex<32> = self.call("eth_getStorageAt", params).await?;
-        let (high, low) = word.0.split_at(24);
+        let word = self.stored("0", &format!("0x{block:x}")).await?;
+        let (high, low) = word.split_at(24);
         ensure!(
             high.iter().all(|byte| *byte == 0),
             "the vault is another contract"
@@ -188,12 +194,29 @@ impl ExecutionNode {
         Ok(low.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
     }
 
-    /// Whether the vault has a token for an asset now, in the mapping that stands fourth in its storage.
-    pub(super) async fn lists(&self, asset: AssetId) -> anyhow::Result<bool> {
+    /// Requires that the vault is open for this chain, by the third place of its storage: it pays for no other's withdrawals.
+    pub(super) async fn require_open_for(&self, chain: ChainId) -> Result<(), Failure> {
+        let vault = self.vault;
+        let error = match self.stored("2", "latest").await.or_fail(Kind::Endpoint)? {
+            found if found == chain.0 => return Ok(()),
+            found if found == [0; 32] => anyhow!(
+                "the vault 0x{vault} is not open, or --execution is a node of another network"
+            ),
+            found => anyhow!(
+                "the vault 0x{vault} is open for chain {}, and pays nothing of this one, {chain}: each genesis needs a vault of its own",
+                ChainId(found)
+            ),
+        };
+        Err(Failure::new(Kind::Usage, error))
+    }
+
+    /// The token that the vault has for an asset now, in the mapping that stands fourth in its storage.
+    pub(super) async fn token(&self, asset: AssetId) -> anyhow::Result<Option<EthereumAddress>> {
         let place = keccak256(&[&[0; 28], &asset.0.to_be_bytes(), &[0; 31], &[3]]);
-        let params = json!([format!("0x{}", self.vault), format!("0x{place}"), "latest"]);
-        let token: Hex<32> = self.call("eth_getStorageAt", params).await?;
-        Ok(token.0 != [0; 32])
+        let word = self.stored(&place.to_hex(), "latest").await?;
+        let mut token = EthereumAddress([0; EthereumAddress::LENGTH]);
+        token.0.copy_from_slice(&word[12..]);
+        Ok((word != [0; 32]).then_some(token))
     }
 
     /// A deposit, as the vault told of it.

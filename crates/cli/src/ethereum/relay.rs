@@ -37,6 +37,7 @@ pub(super) async fn run(args: EthereumRelayArgs, endpoint: &str) -> Result<(), F
         beacon: BeaconNode::new(&args.beacon).or_fail(Kind::Usage)?,
         execution: ExecutionNode::new(&args.execution, vault).or_fail(Kind::Usage)?,
         since: args.since,
+        is_open: false,
         committees: BTreeMap::new(),
         market,
     };
@@ -55,6 +56,8 @@ struct Carrier {
     execution: ExecutionNode,
     /// The vault's first block.
     since: u64,
+    /// Whether the vault was seen to be open for the market's chain. That never changes.
+    is_open: bool,
     /// Sync committees by period, as far as they were needed.
     committees: BTreeMap<u64, SyncCommittee>,
 }
@@ -92,6 +95,12 @@ impl Carrier {
         if slot > client.slot() {
             self.update(&forks, &client, &news).await?;
             return Ok(true);
+        }
+        // The market would credit another chain's deposits as its own.
+        if !self.is_open {
+            let (chain, _) = self.chain().await?;
+            self.execution.require_open_for(chain).await?;
+            self.is_open = true;
         }
         if client.states().iter().all(|state| state.slot != slot) {
             return Ok(false);
@@ -194,16 +203,22 @@ impl Carrier {
         )))
     }
 
+    /// Which chain the market says that it is.
+    async fn chain(&self) -> Result<(ChainId, ShardId), Failure> {
+        let info = self.market.info().await?;
+        let chain = <[u8; 32]>::try_from(&*info.chain_id).ok();
+        let chain = chain.ok_or_else(|| self.market.incomplete("chain id"))?;
+        Ok((ChainId(chain), ShardId(info.shard())))
+    }
+
     /// Hands in what nobody signs, and waits until it is certified. No answer if another relayer was quicker.
     async fn submit(
         &self,
         before: &Known,
         body: Body,
     ) -> Result<Option<SubmitTransactionResponse>, Failure> {
-        let info = self.market.info().await?;
-        let chain = <[u8; 32]>::try_from(&*info.chain_id).ok();
-        let chain = chain.ok_or_else(|| self.market.incomplete("chain id"))?;
-        let signed = SignedOperation::unsigned(ChainId(chain), ShardId(info.shard()), body);
+        let (chain, shard) = self.chain().await?;
+        let signed = SignedOperation::unsigned(chain, shard, body);
         let request = SubmitTransactionRequest {
             transaction: signed.to_bytes().into(),
             wait: WaitFor::Certified.into(),

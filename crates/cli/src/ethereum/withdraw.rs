@@ -8,7 +8,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, shell};
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_settlement::{Body, Ethereum};
-use quorate_types::{AssetId, EntryKey, EthereumAddress, Hash32, TransactionId};
+use quorate_types::{AssetId, ChainId, EntryKey, EthereumAddress, Hash32, TransactionId};
 use serde::Serialize;
 
 use super::nodes::ExecutionNode;
@@ -59,7 +59,9 @@ pub(super) async fn run(
         return Err(Failure::new(Kind::Usage, error));
     }
     if let Some(url) = execution {
-        require_listed(url, vault, *asset).await?;
+        let node = ExecutionNode::new(url, vault).or_fail(Kind::Usage)?;
+        let pays = require_pays(&node, market.chain(), *asset, *to).await;
+        pays.map_err(|failure| failure.context("this run has handed nothing in".to_owned()))?;
     }
     let body = Body::Withdraw {
         asset: *asset,
@@ -99,19 +101,21 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// The market debits any asset, and the vault pays only those that it lists.
-async fn require_listed(url: &str, vault: EthereumAddress, asset: AssetId) -> Result<(), Failure> {
-    let node = ExecutionNode::new(url, vault).or_fail(Kind::Usage)?;
-    let listed = node
-        .lists(asset)
-        .await
-        .context("this run has handed nothing in");
-    if listed.or_fail(Kind::Endpoint)? {
-        return Ok(());
-    }
-    let error = anyhow!(
-        "this run has handed nothing in: the vault 0x{vault} does not list asset {asset}, or --execution is a node of another network"
-    );
+/// The market debits whatever is asked, and the vault pays only for its own chain, and the assets that it lists.
+async fn require_pays(
+    node: &ExecutionNode,
+    chain: ChainId,
+    asset: AssetId,
+    to: EthereumAddress,
+) -> Result<(), Failure> {
+    node.require_open_for(chain).await?;
+    let error = match node.token(asset).await.or_fail(Kind::Endpoint)? {
+        None => anyhow!("the vault does not list asset {asset}"),
+        Some(token) if token == to => {
+            anyhow!("0x{to} is the token's own contract, not somebody who could spend it")
+        }
+        Some(_) => return Ok(()),
+    };
     Err(Failure::new(Kind::Usage, error))
 }
 
@@ -156,7 +160,8 @@ fn text(withdrawn: &Withdrawn, unchecked: Option<AssetId>) -> String {
         let id = &operation.transaction;
         format!("to be fetched: quorate proof get receipt {id} --out FILE")
     });
-    let unless = unchecked.map(|asset| format!(", if it lists asset {asset}"));
+    let unless =
+        unchecked.map(|asset| format!(", if it is open for this chain and lists asset {asset}"));
     let unless = unless.unwrap_or_default();
     format!(
         "{}proof        {proof}\npays         {to}, as soon as the vault {vault} has the proof{unless}\n",

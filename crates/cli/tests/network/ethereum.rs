@@ -12,7 +12,7 @@ use quorate_rpc::settlement::v1::GetEntryRequest;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_settlement::Account;
 use quorate_settlement::simulation::{Keys, QUOTE};
-use quorate_types::{AssetId, Decode, Encode, EntryKey, EthereumAddress, IdentityKey};
+use quorate_types::{AssetId, ChainId, Decode, Encode, EntryKey, EthereumAddress, IdentityKey};
 use serde_json::Value;
 
 use crate::committee::{Committee, connect, finished, quorate, until};
@@ -90,6 +90,20 @@ async fn deposits_on_ethereum_reach_a_market() {
         let told = finished(&["--json", "ethereum", "status", "--endpoint", &endpoint]);
         serde_json::from_slice::<Value>(&told.stdout).unwrap_or_default()
     };
+    let logs = || committee.log(0) + &relayed();
+    let warns = async |words| until(words, logs, async || relayed().contains(words)).await;
+    warns("is not open, or --execution").await;
+    // The vault of an earlier genesis, with a deposit for that chain.
+    {
+        let mut ethereum = ethereum.lock().unwrap();
+        ethereum.mock.open(ChainId([7; 32]));
+        ethereum.pay_in(owner, QUOTE, 1);
+        ethereum.end_epoch();
+    }
+    warns("each genesis needs a vault of its own").await;
+    assert_eq!(status()["deposits"], 0);
+    ethereum.lock().unwrap().mock.open(genesis.chain_id());
+
     // Over more than a period, so that committees change on the way.
     for round in 0..3_u64 {
         let slot = {
@@ -101,9 +115,8 @@ async fn deposits_on_ethereum_reach_a_market() {
         };
         let is_done = async || {
             let known = status();
-            known["deposits"] == 2 * (round + 1) && known["final_slot"] == slot
+            known["deposits"] == 2 * (round + 1) + 1 && known["final_slot"] == slot
         };
-        let logs = || committee.log(0) + &relayed();
         until("the market has the deposits", logs, is_done).await;
     }
     relay.kill().unwrap();
@@ -121,5 +134,5 @@ async fn deposits_on_ethereum_reach_a_market() {
     let request = GetEntryRequest { key, height: None };
     let entry = settlement.get_entry(request).await.unwrap().into_inner();
     let account = Account::from_bytes(&entry.value.unwrap()).unwrap();
-    assert_eq!(account.free_of(QUOTE), 3_003);
+    assert_eq!(account.free_of(QUOTE), 3_004);
 }
