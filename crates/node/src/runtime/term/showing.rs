@@ -16,7 +16,7 @@ use super::super::error::NodeError;
 use super::super::founding::{GOES_ON, PAUSE, refounded, vouched_by};
 use super::super::standing_by::StandingBy;
 use super::super::store::{self, Owner};
-use super::ending::replayed;
+use super::ending::{reach, replayed};
 use super::write;
 use crate::carrier::{Remote, anchor, founded, known, word_for};
 
@@ -70,6 +70,7 @@ impl Showing<'_> {
             let named = self.named(remote, &answer).await;
             if known.is_none() && named.is_none() {
                 self.shown.tell_of_survivor(None);
+                read = None;
                 continue;
             }
             if read.is_none() {
@@ -134,6 +135,10 @@ impl Showing<'_> {
         let (data_dir, segment_bytes) = (&self.config.data_dir, self.config.pruning.segment_bytes);
         let owner = Owner { genesis, identity };
         let opened = store::open(data_dir, None, owner, segment_bytes, &Arc::default())?;
+        // Who has heard of a turn from a peer may have its last commit in the log alone.
+        if let Some(term) = self.term.filter(|term| !term.is_refounded()) {
+            reach(genesis, identity, term, &opened.tables, &opened.wal)?;
+        }
         replayed(owner, self.committee, &opened.tables, &opened.wal)
     }
 }

@@ -87,10 +87,7 @@ impl Loss {
             let early = self.early().join(index.to_string());
             copy_directory(&self.shard.data_dir(index), &early);
         }
-        let mut seats = Vec::new();
-        for index in BEFORE {
-            seats.push(self.shard.start(index).await);
-        }
+        let seats = self.start_first(&BEFORE).await;
         seats[0].submit(self.shard.transfer(0)).await.unwrap();
         until_settled(&seats, 1).await;
         until("a checkpoint is behind", || async {
@@ -100,6 +97,15 @@ impl Loss {
         seats[0].submit(self.shard.transfer(1)).await.unwrap();
         until_settled(&seats, 2).await;
         stop_all(seats).await;
+    }
+
+    /// Starts some of the shard's first members.
+    async fn start_first(&self, members: &[u16]) -> Vec<Seat> {
+        let mut seats = Vec::new();
+        for index in members {
+            seats.push(self.shard.start(*index).await);
+        }
+        seats
     }
 
     /// Where the stores of the first two members are as they were before the [run](Self::run).
@@ -246,9 +252,10 @@ impl Loss {
         seats
     }
 
-    /// The first committee hands over to the same members, and all stop. Those in `behind` get the tables back that they had before, and
-    /// a log without the last certificate: as if they had executed that commit, and never seen it certified. Gives that commit's height.
-    async fn turn(&self, behind: &[u16]) -> u64 {
+    /// The first committee hands over to the same members, and those that are `running` stop. Those in `behind` get the tables back that
+    /// they had before, and a log without the last certificate: as if they had executed that commit, and never seen it certified. Gives
+    /// that commit's height.
+    async fn turn(&self, running: &[u16], behind: &[u16]) -> u64 {
         let genesis = &self.shard.genesis;
         let mut next = NextCommittee {
             rules: genesis.rules,
@@ -260,12 +267,12 @@ impl Loss {
             signature: Signature([0; 48]),
         };
         next.signature = self.shard.sign(&next.signing_bytes());
-        let seats = self.shard.start_all().await;
+        let seats = self.start_first(running).await;
         seats[0].submit(self.shard.transfer(0)).await.unwrap();
         until_settled(&seats, 1).await;
         stop_all(seats).await;
         let before = self.copy(behind);
-        let seats = self.shard.start_all().await;
+        let seats = self.start_first(running).await;
         seats[0].submit(next.to_bytes()).await.unwrap();
         let ends: Vec<_> = seats.into_iter().map(ended).map(tokio::spawn).collect();
         for end in ends {
@@ -465,12 +472,9 @@ async fn who_is_left_has_its_certificates_after_it_was_killed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shard_that_is_lost_at_a_turn_goes_on_just_below_it_or_just_above() {
     let loss = Loss::new(200, RulesNumber::FIRST);
-    let end = loss.turn(&[1]).await;
+    let end = loss.turn(&[0, 1, 2, 3], &[1]).await;
     let loss = loss.paced(Committee::calm);
-    let mut seats = Vec::new();
-    for index in [0, 2, 3] {
-        seats.push(loss.shard.start(index).await);
-    }
+    let seats = loss.start_first(&[0, 2, 3]).await;
     until("the second term has begun", || async {
         seats[0].certified().await > end
     })
@@ -549,7 +553,7 @@ async fn who_runs_gives_way_to_the_beacons_word_and_to_no_other() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_has_executed_the_last_commit_of_its_term_gives_way_too() {
     let loss = Loss::new(240, RulesNumber::FIRST);
-    let end = loss.turn(&[1]).await;
+    let end = loss.turn(&[0, 1, 2, 3], &[1]).await;
     let alone = loss.shard.start(1).await;
     assert_eq!(alone.status().await.executed_height(), end);
     let last = alone.header(last_height(&alone).await).await;

@@ -154,13 +154,14 @@ async fn who_has_the_state_and_no_share_shows_it_and_goes_on() {
     stop_all(seats).await;
 }
 
-/// It has ended a term, and has no share of the next, which has certified nothing.
+/// It has a term's last commit in its log, has heard of the next from a peer, and has no share of that, which has certified nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_store_that_stands_at_a_turn_is_shown_and_handed_over() {
     let loss = Loss::new(320, RulesNumber::FIRST).paced(Committee::calm);
-    let end = loss.turn(&[]).await;
+    let end = loss.turn(&BEFORE, &[0]).await;
     let place = loss.copy(&[0]);
-    let turned = std::fs::read(place.path().join("0/term")).unwrap();
+    let turned = std::fs::read(loss.shard.data_dir(1).join("term")).unwrap();
+    std::fs::write(place.path().join("0/term"), &turned).unwrap();
     let last = Term::from_bytes(&turned).unwrap().certificate.header;
     let (term, beacon) = show_and_give_way(&loss, place.path(), &last).await;
     assert_eq!(term.committee.start().height.0, end);
