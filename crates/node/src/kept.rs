@@ -14,6 +14,7 @@ use quorate_files::{Audience, Existing, WriteError, write_file};
 use quorate_types::{CeremonyId, EncryptionKey, Epoch, IdentityKey, ThresholdKey};
 use rand_core::CryptoRng;
 
+use crate::fresh;
 use crate::started::{self, Runner};
 
 /// Directory in the data directory.
@@ -97,6 +98,7 @@ impl Kept {
         let secret = EncryptionSecret::generate(rng);
         let path = self.path(&format!("{ENCRYPTION}-{epoch}"), &secret.public().0);
         Keystore::create_encryption(&secret, &path, &self.passphrase, self.cost, rng)?;
+        fresh::note_key(secret.public());
         Ok(secret)
     }
 

@@ -8,6 +8,7 @@
 pub mod api;
 pub mod carrier;
 pub mod conviction;
+mod fresh;
 pub mod journey;
 mod kept;
 pub mod metrics;

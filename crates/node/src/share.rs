@@ -60,13 +60,6 @@ pub fn places(config: &Config) -> Vec<PathBuf> {
     [named(config), kept::stores(&config.data_dir)].concat()
 }
 
-/// Whether the data directory has no share that the validator has made, and no key that opens one.
-#[must_use]
-#[inline]
-pub fn has_made_none(config: &Config) -> bool {
-    kept::stores(&config.data_dir).is_empty()
-}
-
 /// The shares that the configuration names, and the one that the validator last ran with.
 #[inline]
 fn named(config: &Config) -> Vec<PathBuf> {

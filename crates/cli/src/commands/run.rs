@@ -46,7 +46,6 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     };
     let mut how = StartOptions {
         lost_disk: args.lost_disk,
-        had_no_keys: share::has_made_none(&config),
         lift_bound: args.lift_bound.map(Round),
         members_gone: args.members_gone.unwrap_or(0),
         ..usual
@@ -89,7 +88,6 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
             // What is known of the disk is as true for the committee that sits.
             End::TooLate => {
                 written = read_again(&args, &written)?;
-                how.had_no_keys &= written.data_dir == config.data_dir;
                 config = share::locate(written.clone());
                 secrets = with_shares(secrets, &config, how.waits())?;
                 how.join = false;

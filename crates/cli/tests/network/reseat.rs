@@ -448,7 +448,7 @@ async fn a_lost_disk_counts_for_no_share_that_was_made_after_it() {
     let height = committee.highest(&[1, 2]).await;
     committee.reach(&[1, 2, 3], height + 10).await;
 
-    // The key that this start finds may be a copy, from before a share was made with it and used.
+    // A key that a process finds, at its start or later, may be a copy from before a share was made with it and used.
     committee.run(0);
     lose_disk(&mut committee);
     committee.run_with(3, &["--lost-disk"]);

@@ -21,6 +21,7 @@ use super::addresses::remember;
 use super::error::NodeError;
 use super::sync::Client;
 use crate::carrier::{Remote, reach};
+use crate::fresh;
 use crate::kept::Kept;
 use crate::net::Authorities;
 use crate::random::generator;
@@ -223,7 +224,10 @@ pub(super) fn share_of(
 ) -> Option<ShareSecret> {
     let sum = case.sum(pieces, ceremony)?;
     match sum.recover(case.terms(), secret, me, &ChunkTable::new()) {
-        Ok(recovered) => Some(recovered.share),
+        Ok(recovered) => {
+            fresh::note_share(recovered.share.public_key(), &secret.public());
+            Some(recovered.share)
+        }
         Err(error) => {
             tracing::error!(%error, "the dealings give this validator no share");
             None

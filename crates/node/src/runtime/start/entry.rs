@@ -9,7 +9,7 @@ use tonic::transport::Channel;
 
 use super::options::{StartOptions, pool_limits};
 use super::seat::Seat;
-use crate::kept;
+use crate::fresh;
 use crate::metrics::Metrics;
 use crate::runtime::archive::{Archive, Restored};
 use crate::runtime::error::NodeError;
@@ -35,11 +35,8 @@ impl Past {
         if how.marked && seat.term.is_none() {
             started::check(config, how.lost_disk)?;
         }
-        let share = &config.share_keystore;
-        let is_new = how.had_no_keys
-            && kept::shares(&config.data_dir).contains(share)
-            && !started::has_mark(share);
-        let told = how.lost_disk && !is_new;
+        let share = &seat.committee.members()[seat.me.position()].share_key;
+        let told = how.lost_disk && !fresh::is_fresh(share);
         let lost_disk = match how.marked {
             true => started::keep_loss(config, told)?,
             false => told,

@@ -8,11 +8,9 @@ use quorate_validator::PoolLimits;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StartOptions {
     /// The data directory is not the newest that this validator had: lost, or restored from a backup. It proposes nothing
-    /// until a quorum of others has said what they hold from it. Once is enough: the log remembers.
+    /// until a quorum of others has said what they hold from it. Once is enough: the log remembers. It does not count for a seat
+    /// whose share was opened by a key that this process has made.
     pub lost_disk: bool,
-    /// With `lost_disk`: the data directory [had no keys](crate::share::has_made_none) when that was said. A share that is there by now
-    /// was made since, so nothing that was signed with it is forgotten.
-    pub had_no_keys: bool,
     /// See [`Validator::lift_bound`](quorate_validator::Validator::lift_bound).
     pub lift_bound: Option<Round>,
     /// With `lift_bound`: how many members will never answer.
