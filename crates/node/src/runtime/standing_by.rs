@@ -108,12 +108,11 @@ impl StandingBy {
     fn change(&self, change: impl FnOnce(&mut Stories)) {
         let mut stories = self.stories.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut stories);
-        let story = match (stories.survivor, stories.lost_shard) {
-            (Some(survivor), None) => format!("{survivor}. Besides: {}", stories.seat),
-            (Some(story), _) | (None, Some(story)) => story.to_owned(),
-            (None, None) => stories.seat.clone(),
-        };
-        self.shown.send_replace(story);
+        let story = stories
+            .survivor
+            .or(stories.lost_shard)
+            .unwrap_or(&stories.seat);
+        self.shown.send_replace(story.to_owned());
     }
 
     /// Whether the newest committee that was heard of has this validator, and so misses it.
