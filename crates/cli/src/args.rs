@@ -259,7 +259,7 @@ pub(crate) struct RunArgs {
     pub(crate) exit_with_parent: bool,
     /// The data directory is not the newest that this validator had: it was lost, or restored from a backup. The validator
     /// proposes nothing until a quorum of others has said what they hold from it. Needed once; the log remembers. If its share is lost too, it
-    /// enrols at `enrol_at` and waits for the committee's next turn.
+    /// enrols at `enrol_at` and waits for the committee's next turn; with the share that this process then gets, the flag does not count.
     #[arg(long)]
     pub(crate) lost_disk: bool,
     /// Only where so many members have started with --lost-disk, or are gone, that the chain stands: the round is the one that `quorate

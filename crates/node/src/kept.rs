@@ -98,7 +98,7 @@ impl Kept {
         let secret = EncryptionSecret::generate(rng);
         let path = self.path(&format!("{ENCRYPTION}-{epoch}"), &secret.public().0);
         Keystore::create_encryption(&secret, &path, &self.passphrase, self.cost, rng)?;
-        fresh::note_key(secret.public());
+        fresh::made().note_key(secret.public());
         Ok(secret)
     }
 

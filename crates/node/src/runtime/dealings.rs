@@ -225,7 +225,7 @@ pub(super) fn share_of(
     let sum = case.sum(pieces, ceremony)?;
     match sum.recover(case.terms(), secret, me, &ChunkTable::new()) {
         Ok(recovered) => {
-            fresh::note_share(recovered.share.public_key(), &secret.public());
+            fresh::made().note_share(recovered.share.public_key(), &secret.public());
             Some(recovered.share)
         }
         Err(error) => {

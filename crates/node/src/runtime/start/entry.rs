@@ -36,7 +36,7 @@ impl Past {
             started::check(config, how.lost_disk)?;
         }
         let share = &seat.committee.members()[seat.me.position()].share_key;
-        let told = how.lost_disk && !fresh::is_fresh(share);
+        let told = how.lost_disk && !fresh::made().has(share);
         let lost_disk = match how.marked {
             true => started::keep_loss(config, told)?,
             false => told,
@@ -135,6 +135,7 @@ impl Entry<'_> {
             rival::unmark(&config.data_dir)?;
         }
         // From here on something may leave.
+        fresh::made().note_use(&committee.members()[me.position()].share_key);
         if how.marked {
             let runner = Runner {
                 committee,
