@@ -60,7 +60,7 @@ impl Showing<'_> {
             return Ok(None);
         }
         let remotes = beacon(self.config)?;
-        let mut read = None;
+        let (mut read, mut unneeded) = (None, 0);
         for remote in remotes.iter().cycle() {
             tokio::time::sleep(PAUSE).await;
             let Ok(answer) = remote.beacon().await else {
@@ -69,10 +69,15 @@ impl Showing<'_> {
             let known = known(remote, &answer, shard).ok().filter(|it| it.is_lost);
             let named = self.named(remote, &answer).await;
             if known.is_none() && named.is_none() {
-                self.shown.tell_of_survivor(None);
-                read = None;
+                // One of them may lag or lie, and reading the store again replays its log.
+                unneeded += 1;
+                if unneeded >= remotes.len() {
+                    self.shown.tell_of_survivor(None);
+                    read = None;
+                }
                 continue;
             }
+            unneeded = 0;
             if read.is_none() {
                 read = match tokio::task::block_in_place(|| self.read()) {
                     // An operator's command has them for the moment.

@@ -1,7 +1,7 @@
 //! A validator of a beacon that has one thing to say: who goes on in a shard.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use quorate_beacon::Operation;
@@ -36,6 +36,7 @@ pub(super) struct Word {
 pub(super) struct Beacon {
     address: SocketAddr,
     asked: Arc<Asked>,
+    has_stopped: Arc<AtomicBool>,
 }
 
 /// How often it was asked, and the first certificate that it was shown.
@@ -61,11 +62,12 @@ impl Beacon {
         let beacon = Self {
             address: incoming.local_addr().unwrap(),
             asked: Arc::default(),
+            has_stopped: Arc::new(has_stopped.into()),
         };
         let asked = Arc::clone(&beacon.asked);
         let service = Service {
             word,
-            has_stopped,
+            has_stopped: Arc::clone(&beacon.has_stopped),
             asked,
         };
         let server = Server::builder()
@@ -75,19 +77,32 @@ impl Beacon {
         beacon
     }
 
+    /// From now on it has stopped no shard.
+    pub(super) fn let_go_on(&self) {
+        self.has_stopped.store(false, Ordering::Relaxed);
+    }
+
+    pub(super) fn endpoint(&self) -> String {
+        format!("http://{}", self.address)
+    }
+
     /// The same configuration, which knows where this beacon is.
     pub(super) fn known_to(&self, config: Config) -> Config {
         let shards = vec![ShardEndpoints {
             shard: ShardId::BEACON.0,
-            endpoints: vec![format!("http://{}", self.address)],
+            endpoints: vec![self.endpoint()],
         }];
         Config { shards, ..config }
+    }
+
+    pub(super) fn times_asked(&self) -> u64 {
+        self.asked.word.load(Ordering::Relaxed)
     }
 
     /// Waits until a validator has heard the word, and has gone on to ask again.
     pub(super) async fn until_passed_over(&self) {
         until("the beacon is asked again", || async {
-            self.asked.word.load(Ordering::Relaxed) >= 2
+            self.times_asked() >= 2
         })
         .await;
     }
@@ -112,7 +127,7 @@ impl Beacon {
 #[derive(Clone)]
 struct Service {
     word: Word,
-    has_stopped: bool,
+    has_stopped: Arc<AtomicBool>,
     asked: Arc<Asked>,
 }
 
@@ -128,11 +143,14 @@ impl BeaconService for Service {
             anchored_height: Some(key.first.0),
             ..BeaconShard::default()
         });
-        let stopped = self.has_stopped.then(|| BeaconShard {
-            shard: self.word.record.shards[0].shard.0,
-            stopped: Some(StoppedShard::default()),
-            ..BeaconShard::default()
-        });
+        let stopped = self
+            .has_stopped
+            .load(Ordering::Relaxed)
+            .then(|| BeaconShard {
+                shard: self.word.record.shards[0].shard.0,
+                stopped: Some(StoppedShard::default()),
+                ..BeaconShard::default()
+            });
         Ok(Response::new(GetBeaconResponse {
             shards: others.chain(stopped).collect(),
             record: self.word.record.to_bytes().into(),

@@ -19,7 +19,17 @@ impl Loss {
 
 /// The first member, with the store that it has below `place`, and no share.
 async fn without_share(loss: &Loss, place: &Path, beacon: &Beacon) -> Result<Seat, NodeError> {
-    let mut config = beacon.known_to(loss.shard.config(0));
+    without_share_at(loss, place, &[beacon]).await
+}
+
+/// The same, which asks several validators of the beacon in turn.
+async fn without_share_at(
+    loss: &Loss,
+    place: &Path,
+    beacons: &[&Beacon],
+) -> Result<Seat, NodeError> {
+    let mut config = beacons[0].known_to(loss.shard.config(0));
+    config.shards[0].endpoints = beacons.iter().map(|it| it.endpoint()).collect();
     config.data_dir = place.join("0");
     let secrets = Secrets {
         share: None,
@@ -152,6 +162,34 @@ async fn who_has_the_state_and_no_share_shows_it_and_goes_on() {
     seats[3].submit(loss.shard.transfer(2)).await.unwrap();
     until_settled(&seats, 3).await;
     stop_all(seats).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_survivor_keeps_its_store_open_until_all_say_that_the_shard_goes_on() {
+    let loss = Loss::after_a_run().await;
+    let place = loss.copy(&[0]);
+    let first = quorate_ledger::Ledger::genesis_header(&loss.shard.genesis).unwrap();
+    let word = loss.word_for(Epoch(0), &first, &loss.shard);
+    let (ahead, behind) = (Beacon::stopping(word.clone()), Beacon::saying(word));
+    let is_free = || {
+        let tables = std::fs::File::open(place.path().join("0/tables.redb")).unwrap();
+        tables.try_lock().is_ok()
+    };
+    let watch = async {
+        ahead.until_shown().await;
+        let answered = || async {
+            assert!(!is_free(), "it has let go on one validator's word");
+            ahead.times_asked() >= 2
+        };
+        until("both have answered", answered).await;
+        ahead.let_go_on();
+        until("the tables are free", || async { is_free() }).await;
+    };
+    let beacons = [&ahead, &behind];
+    tokio::select! {
+        () = watch => {}
+        ended = without_share_at(&loss, place.path(), &beacons) => panic!("{:?}", ended.err()),
+    }
 }
 
 /// It has a term's last commit in its log, has heard of the next from a peer, and has no share of that, which has certified nothing.
