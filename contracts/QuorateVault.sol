@@ -28,6 +28,9 @@ contract QuorateVault {
 
     uint128 private constant CAP_MAX = 1 << 91;
 
+    /// The key under which a market keeps its vault.
+    bytes1 private constant VAULT_KEY = 0x1b;
+
     address private immutable founder;
 
     struct Asset {
@@ -54,6 +57,10 @@ contract QuorateVault {
     error NotFounding();
     /// The proof is good, and of another chain.
     error OtherChain(bytes32 chain);
+    /// The proof is good, and does not say which vault the market has.
+    error NoVault();
+    /// The market has another vault: nothing would credit what is paid in here.
+    error OtherVault(address vault);
     /// No key is all zeros.
     error NoOwner();
     /// The market has no such asset here.
@@ -84,11 +91,15 @@ contract QuorateVault {
         assets[asset] = Asset(token, cap);
     }
 
-    /// Opens the vault for the market on a chain. A `.proof` file of any of its heights' finality shows that `light_` verifies what that
-    /// chain says: with another one the vault would take money, and never pay.
+    /// Opens the vault for the market on a chain. A file of `quorate proof get vault` shows that `light_` verifies what that chain says,
+    /// or the vault would take money and never pay; and that the market names this vault, or two would pay each withdrawal.
     function open(QuorateLight light_, bytes32 chain_, bytes calldata proof, Points calldata points) external founding {
-        Place memory place = light_.finality(proof, points);
+        (Place memory place, bytes memory key, bytes memory value) = light_.entry(proof, points);
         if (place.chain != chain_) revert OtherChain(place.chain);
+        // Behind its version the entry begins with the address.
+        if (key.length != 1 || key[0] != VAULT_KEY || Values.number(value, 0, 2) != 1) revert NoVault();
+        address named = address(bytes20(Values.hash(value, 2)));
+        if (named != address(this)) revert OtherVault(named);
         (light, chain) = (light_, chain_);
     }
 

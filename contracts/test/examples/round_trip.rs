@@ -178,11 +178,22 @@ fn main() {
     let pin = quorate.json("genesis show --pin genesis.json");
     let contract = chain.deploy("QuorateLight", &[light::pin(&pin)]).unwrap();
     let id = hex::decode(pin["chain"].as_str().unwrap()).unwrap();
-    quorate.json("proof get finality --out final.proof");
+    let named = quorate.json("proof get vault --out vault.proof");
+    assert_eq!(named["vault"], format!("0x{vault}"));
+    let status = quorate.json("ethereum status");
+    assert_eq!(
+        (&status["vault"], &status["trusted"]),
+        (&named["vault"], &named["trusted"])
+    );
     let [proof, points] =
-        light::arguments(&std::fs::read(quorate.net.join("final.proof")).unwrap());
+        light::arguments(&std::fs::read(quorate.net.join("vault.proof")).unwrap());
     let id = U256::from_be_slice(&id);
     let opened = [contract.into(), id.into(), proof, points];
+    let second = chain.deploy("QuorateVault", &[]).unwrap();
+    assert_eq!(
+        chain.call(second, "open", &opened).unwrap_err(),
+        "OtherVault"
+    );
     chain.call(vault, "open", &opened).unwrap();
     let relay = format!("ethereum relay --interval-ms 200 --beacon {url} --execution {url}");
     quorate.start(&relay, log);

@@ -17,7 +17,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match command {
         EthereumCommand::Settings(args) => settings::run(args, json).await,
-        EthereumCommand::Status => status::run(endpoint, json).await,
+        EthereumCommand::Status { trust } => status::run(&trust, endpoint, json).await,
         EthereumCommand::Relay(args) => relay::run(args, endpoint).await,
         EthereumCommand::Withdraw(args) => Box::pin(withdraw::run(&args, endpoint, json)).await,
     }

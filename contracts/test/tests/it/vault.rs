@@ -4,8 +4,8 @@ use quorate_contracts::committee::{Committee, above, siblings};
 use quorate_contracts::{Chain, Fork, Refusal, Returned, U256, Value, light};
 use quorate_ethereum::Deposit;
 use quorate_types::{
-    AccountId, AssetId, BalanceDelta, Bucket, Claim, EthereumAddress, Hash32, IdentityKey,
-    MarketEvent, MerklePath, Outcome, Receipt, TransactionId,
+    AccountId, AssetId, BalanceDelta, Bucket, Claim, EntryKey, EthereumAddress, Hash32,
+    IdentityKey, MarketEvent, MerklePath, Outcome, Receipt, TransactionId,
 };
 
 const QUOTE: AssetId = AssetId(1);
@@ -29,6 +29,17 @@ fn not_signed() -> String {
     hex::encode(&quorate_ethereum::keccak256(&[b"NotSigned()"]).0[..4])
 }
 
+/// The file of an entry that begins with a version and an address.
+fn naming(committee: &Committee, key: EntryKey, version: u8, vault: EthereumAddress) -> Vec<u8> {
+    let claim = Claim::Entry {
+        key,
+        value: [&[version, 0][..], &vault.0, &[9; 100]].concat(),
+        siblings: siblings(3),
+        state: above(),
+    };
+    committee.prove(1, claim)
+}
+
 impl World {
     fn new() -> Self {
         let mut chain = Chain::new(Fork::Prague);
@@ -50,17 +61,26 @@ impl World {
         let [contract, other] = [&pin, &Committee::new(2).pin()]
             .map(|pin| chain.deploy("QuorateLight", &[light::pin(pin)]).unwrap());
         let pinned = U256::from_str_radix(pin["chain"].as_str().unwrap(), 16).unwrap();
-        let content = Hash32::ZERO;
-        let file = committee.prove(1, Claim::Finality { content });
-        let opening = |contract: EthereumAddress, chain: U256| -> [Value; 4] {
-            let [proof, points] = light::arguments(&file);
+        let with = |file: &[u8], contract: EthereumAddress, chain: U256| -> [Value; 4] {
+            let [proof, points] = light::arguments(file);
             [contract.into(), chain.into(), proof, points]
         };
+        let file = naming(&committee, EntryKey::Ethereum, 1, vault);
+        let opening = |contract, chain| with(&file, contract, chain);
         // Nor with a contract or an id under which it could never pay.
         let refused = chain.call(vault, "open", &opening(other, pinned));
         assert_eq!(refused.unwrap_err(), not_signed());
         let refused = chain.call(vault, "open", &opening(contract, U256::from(1)));
         assert_eq!(refused.unwrap_err(), "OtherChain");
+        // Nor for a market that does not name it.
+        for (key, version, named, error) in [
+            (EntryKey::Ethereum, 1, token, "OtherVault"),
+            (EntryKey::Ethereum, 2, vault, "NoVault"),
+            (EntryKey::Clock, 1, vault, "NoVault"),
+        ] {
+            let opened = with(&naming(&committee, key, version, named), contract, pinned);
+            assert_eq!(chain.call(vault, "open", &opened).unwrap_err(), error);
+        }
         let opened = opening(contract, pinned);
         chain.call(vault, "open", &opened).unwrap();
         // It is for this market from now on.

@@ -8,13 +8,17 @@ use quorate_types::{AssetId, EthereumAddress, Hash32};
 
 use super::parse::{asset_id, atoms, hexadecimal};
 use super::transaction::SigningArgs;
+use super::trust::TrustArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum EthereumCommand {
     /// Prints what a new market's settings say of Ethereum: the vault, the forks, and a final block to begin with.
     Settings(EthereumSettingsArgs),
-    /// Shows what a market knows of Ethereum.
-    Status,
+    /// Shows which vault a market has, and what it knows of Ethereum, proved.
+    Status {
+        #[command(flatten)]
+        trust: TrustArgs,
+    },
     /// Brings a market Ethereum's blocks and the vault's deposits; trusted with nothing, and as many as you like.
     Relay(EthereumRelayArgs),
     /// Takes free balance out of a market. The vault pays it to an address on Ethereum, once somebody hands it the proof.

@@ -56,6 +56,11 @@ pub(crate) enum ProofSubject {
         #[command(flatten)]
         get: ProofGetArgs,
     },
+    /// Which vault on Ethereum a market has: that vault is opened with the file.
+    Vault {
+        #[command(flatten)]
+        get: ProofGetArgs,
+    },
 }
 
 #[derive(Debug, Args)]

@@ -25,7 +25,7 @@ use rejection::{Other, Seen};
 /// A market, as one of its validators proves it.
 pub(crate) struct Market {
     pub(crate) client: Client,
-    trust: Trust,
+    pub(crate) trust: Trust,
 }
 
 impl Market {

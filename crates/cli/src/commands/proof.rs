@@ -16,7 +16,9 @@ use quorate_files::{Audience, Existing, text, write_file};
 use quorate_light::{TrustedBeacon, VerifiedBundle};
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
-use quorate_types::{Claim, CodecError, Encode, Height, KeySource, ProofBundle, Reader, ShardId};
+use quorate_types::{
+    Claim, CodecError, Encode, EntryKey, Height, KeySource, ProofBundle, Reader, ShardId,
+};
 
 use self::shown::print;
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
@@ -42,6 +44,10 @@ async fn get(subject: ProofSubject, endpoint: &str, json: bool) -> Result<(), Fa
         ProofSubject::Receipt { id, get } => {
             let id = id.0.to_vec().into();
             (get, None, Some(Subject::TransactionId(id)))
+        }
+        ProofSubject::Vault { get } => {
+            let key = EntryKey::Ethereum.to_bytes().into();
+            (get, None, Some(Subject::EntryKey(key)))
         }
     };
     // Who names neither a height nor a transaction asks for the newest.
@@ -88,7 +94,13 @@ pub(crate) async fn fetch(
         (None, Some(path)) => verify_under(path, &bytes)?.warned(),
         (None, None) => Verdict::under(Trust::establish(None, client).await?, &bytes),
     };
-    let verified = verified.map_err(|error| unverified("proof", error))?;
+    let verified = verified.map_err(|error| {
+        // A file does not name its chain, so a mix-up looks like a forgery.
+        let advice = format!(
+            "Unless the key, which is that of {source}, is of another chain than the endpoint."
+        );
+        unverified("proof", error).advise(advice)
+    })?;
     let found = verified.head().head().height;
     if height.is_some_and(|height| height != found) {
         let error = anyhow!("asked for another height, the endpoint answers with {found}");
@@ -141,6 +153,9 @@ fn require_about(claim: &Claim, asked: Option<&Subject>) -> Result<(), Failure> 
         (Claim::Receipt { receipt, .. }, Some(Subject::TransactionId(id))) => {
             let found = receipt.transaction;
             (format!("transaction {found}"), found.0 == **id)
+        }
+        (Claim::Entry { key: found, .. }, Some(Subject::EntryKey(key))) => {
+            ("another entry".to_owned(), found.to_bytes() == **key)
         }
         _ => ("something else".to_owned(), false),
     };

@@ -10,8 +10,11 @@ use quorate_settlement::Ethereum;
 use quorate_types::{Decode, Encode, EntryKey};
 use serde::Serialize;
 
+use crate::args::TrustArgs;
+use crate::commands::operation::Market;
+
 /// What is wrong where there is no vault.
-pub(super) const NO_VAULT: &str = "the market has no vault on Ethereum: its genesis names none";
+const NO_VAULT: &str = "the market has no vault on Ethereum: its genesis names none";
 
 #[derive(Serialize)]
 struct Status {
@@ -22,25 +25,35 @@ struct Status {
     missing_period: u64,
     /// Deposits credited.
     deposits: u64,
+    /// Whose word the key is that all this is proved under.
+    trusted: String,
 }
 
-pub(super) async fn run(endpoint: &str, json: bool) -> Result<(), Failure> {
-    let client = Client::connect(endpoint).await?;
-    let known = known(&client).await?;
+pub(super) async fn run(trust: &TrustArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
+    let market = Market::look(endpoint, trust).await?;
+    let known = proved(&market).await?;
     let status = Status {
         vault: format!("0x{}", known.vault),
         final_slot: known.client.slot(),
         missing_period: known.client.missing_period(),
         deposits: known.client.deposits(),
+        trusted: market.trust.source,
     };
     output::print(json, &status, |status| {
         output::list([
             ("vault", status.vault.clone()),
             ("final slot", status.final_slot.to_string()),
             ("deposits", status.deposits.to_string()),
+            ("verified", format!("yes, trusting {}", status.trusted)),
         ])
     })?;
     Ok(())
+}
+
+/// What the market knows, by a certificate.
+pub(super) async fn proved(market: &Market) -> Result<Ethereum, Failure> {
+    let known = market.entry(&EntryKey::Ethereum).await?;
+    known.context(NO_VAULT).or_fail(Kind::Other)
 }
 
 /// What the market says that it knows. Nothing of it is verified: whoever acts on a lie is refused.

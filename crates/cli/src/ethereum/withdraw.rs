@@ -3,16 +3,16 @@
 use std::ffi::OsStr;
 use std::path::Path;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, shell};
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
-use quorate_settlement::{Body, Ethereum};
-use quorate_types::{AssetId, ChainId, EntryKey, EthereumAddress, Hash32, TransactionId};
+use quorate_settlement::Body;
+use quorate_types::{AssetId, ChainId, EthereumAddress, Hash32, TransactionId};
 use serde::Serialize;
 
 use super::nodes::ExecutionNode;
-use super::status::NO_VAULT;
+use super::status::proved;
 use crate::args::{BeaconKeyArgs, EthereumWithdrawArgs, ProofGetArgs, Wait};
 use crate::commands::operation::Market;
 use crate::commands::run::Stop;
@@ -52,8 +52,7 @@ pub(super) async fn run(
         output::require_new(out)?;
     }
     let market = Market::look(endpoint, &signing.trust).await?;
-    let ethereum: Option<Ethereum> = market.entry(&EntryKey::Ethereum).await?;
-    let vault = ethereum.context(NO_VAULT).or_fail(Kind::Other)?.vault;
+    let vault = proved(&market).await?.vault;
     if vault == *to {
         let error = anyhow!("0x{to} is the vault itself: nobody could ever take it out again");
         return Err(Failure::new(Kind::Usage, error));

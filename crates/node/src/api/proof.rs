@@ -5,8 +5,8 @@ use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_rpc::{ErrorReason, Fault, fixed_bytes};
 use quorate_types::{
-    Account, AccountId, Certificate, Claim, ContentField, Decode, Encode, EpochProof, Execution,
-    Height, KeySource, PastHead, ProofBundle, ShardId, TransactionId,
+    Account, AccountId, Certificate, Claim, ContentField, Decode, Encode, EntryKey, EpochProof,
+    Execution, Height, KeySource, PastHead, ProofBundle, ShardId, TransactionId,
 };
 use tonic::Code;
 
@@ -28,6 +28,11 @@ pub(super) async fn prove<V: LedgerView>(
         Some(Subject::TransactionId(id)) => {
             let id = TransactionId(fixed_bytes(&id, "transaction_id")?);
             receipt(view, id).await?
+        }
+        Some(Subject::EntryKey(key)) => {
+            let key = EntryKey::from_bytes(&key);
+            let key = key.map_err(|error| Fault::invalid_field("entry_key", error))?;
+            entry(view, key, height).await?
         }
         Some(Subject::ShardKey(shard)) => return shard_key(view, ShardId(shard)).await,
     };
@@ -62,9 +67,19 @@ pub(super) async fn certificate<V: LedgerView>(
 async fn finality<V: LedgerView>(view: &V, height: Option<Height>) -> Result<ProofBundle, Fault> {
     let certificate = certificate(view, height).await?;
     let claim = Claim::finality(&certificate.header);
+    asked_at(view, height, &certificate, claim).await
+}
+
+/// A claim under its own certificate, which is the newest one unless a height was asked for.
+async fn asked_at<V: LedgerView>(
+    view: &V,
+    height: Option<Height>,
+    certificate: &Certificate,
+    claim: Claim,
+) -> Result<ProofBundle, Fault> {
     match height {
-        None => Ok(ProofBundle::pinned(&certificate, claim)),
-        Some(_) => under_newest(view, &certificate, claim).await,
+        None => Ok(ProofBundle::pinned(certificate, claim)),
+        Some(_) => under_newest(view, certificate, claim).await,
     }
 }
 
@@ -91,9 +106,7 @@ async fn account<V: LedgerView>(
     height: Option<Height>,
 ) -> Result<ProofBundle, Fault> {
     let found = view.account(id, height).await?;
-    let certificate = found
-        .certificate
-        .ok_or_else(|| Fault::height_not_reached(Height(1), Height(0)))?;
+    let certificate = found.certificate.ok_or_else(uncertified)?;
     let state = certificate.header.prove(ContentField::State);
     let claim = match found.value {
         Some(value) => Claim::Account {
@@ -107,10 +120,37 @@ async fn account<V: LedgerView>(
             state,
         },
     };
-    match height {
-        None => Ok(ProofBundle::pinned(&certificate, claim)),
-        Some(_) => under_newest(view, &certificate, claim).await,
+    asked_at(view, height, &certificate, claim).await
+}
+
+/// What a market keeps under a key.
+async fn entry<V: LedgerView>(
+    view: &V,
+    key: EntryKey,
+    height: Option<Height>,
+) -> Result<ProofBundle, Fault> {
+    let refused = |why| Fault::invalid_field("entry_key", why);
+    if view.facts().execution != Execution::Market {
+        return Err(refused("this chain runs no market"));
     }
+    let found = view.entry(key, height).await?;
+    let certificate = found.certificate.ok_or_else(uncertified)?;
+    let absent = match key {
+        EntryKey::Ethereum => "the market has no vault on Ethereum",
+        _ => "the market keeps nothing under it",
+    };
+    let claim = Claim::Entry {
+        key,
+        value: found.value.ok_or_else(|| refused(absent))?,
+        siblings: found.proof.siblings,
+        state: certificate.header.prove(ContentField::State),
+    };
+    asked_at(view, height, &certificate, claim).await
+}
+
+/// The state is that of the genesis.
+fn uncertified() -> Fault {
+    Fault::height_not_reached(Height(1), Height(0))
 }
 
 /// What became of a transaction.

@@ -15,9 +15,9 @@ use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_rpc::Fault;
 use quorate_sync::Term;
 use quorate_types::{
-    AccountId, Certificate, ChainId, Epoch, EpochProof, Execution, Header, Height, Losses,
-    MerkleProof, Receipt, Round, RulesNumber, ShardId, Sitting, StateKey, StateProof, ThresholdKey,
-    TransactionId,
+    AccountId, Certificate, ChainId, EntryKey, Epoch, EpochProof, Execution, Header, Height,
+    Losses, MerkleProof, Receipt, Round, RulesNumber, ShardId, Sitting, StateKey, StateProof,
+    ThresholdKey, TransactionId,
 };
 use tokio::sync::watch;
 
@@ -210,6 +210,15 @@ pub trait LedgerView: Send + Sync + 'static {
         id: AccountId,
         height: Option<Height>,
     ) -> impl Future<Output = Result<AccountView, ViewError>> + Send;
+
+    /// The same of an entry of a market.
+    fn entry(
+        &self,
+        _key: EntryKey,
+        _height: Option<Height>,
+    ) -> impl Future<Output = Result<AccountView, ViewError>> + Send {
+        async { Err(ViewError::NotReady) }
+    }
 
     /// What is known of a transaction.
     fn outcome(

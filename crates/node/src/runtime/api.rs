@@ -11,8 +11,8 @@ use quorate_ledger::duties;
 use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_sync::Term;
 use quorate_types::{
-    AccountId, Certificate, Consent, Epoch, EpochProof, Execution, Header, Height, MerkleProof,
-    Outcome, Receipt, RulesNumber, Sitting, StateKey, Subtrees, TransactionId,
+    AccountId, Certificate, Consent, EntryKey, Epoch, EpochProof, Execution, Header, Height,
+    MerkleProof, Outcome, Receipt, RulesNumber, Sitting, StateKey, Subtrees, TransactionId,
 };
 use tokio::sync::{Notify, watch};
 
@@ -211,6 +211,13 @@ impl LedgerView for Service {
         }
         self.read(Lane::Reads, move |shared| {
             state_value(shared, &StateKey::Account(id), height)
+        })
+        .await
+    }
+
+    async fn entry(&self, key: EntryKey, height: Option<Height>) -> Result<AccountView, ViewError> {
+        self.read(Lane::Reads, move |shared| {
+            state_value(shared, &StateKey::Market(key), height)
         })
         .await
     }

@@ -75,11 +75,11 @@ pub struct GetPastHeaderResponse {
 /// Request of GetProof.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetProofRequest {
-    /// The height at which it holds; absent: the highest certified one. Transactions and keys have their own.
+    /// The height at which it holds; absent: the highest certified one. Transactions and keys of shards have their own.
     #[prost(uint64, optional, tag = "4")]
     pub height: ::core::option::Option<u64>,
     /// What to prove; absent: that a height is final.
-    #[prost(oneof = "get_proof_request::Subject", tags = "1, 2, 3")]
+    #[prost(oneof = "get_proof_request::Subject", tags = "1, 2, 3, 5")]
     pub subject: ::core::option::Option<get_proof_request::Subject>,
 }
 /// Nested message and enum types in `GetProofRequest`.
@@ -97,6 +97,9 @@ pub mod get_proof_request {
         /// that shard, so that they start from the beacon's.
         #[prost(uint32, tag = "3")]
         ShardKey(u32),
+        /// On a market: what its state holds under a key, as `SettlementService.GetEntry` takes it. No file proves that there is nothing.
+        #[prost(bytes, tag = "5")]
+        EntryKey(::prost::bytes::Bytes),
     }
 }
 /// Response of GetProof.

@@ -7,7 +7,8 @@ use quorate_console::losses::NotVoid;
 use quorate_console::output;
 use quorate_console::time::time_of;
 use quorate_light::VerifiedBundle;
-use quorate_types::{Account, Claim, Encode, Outcome, Receipt};
+use quorate_settlement::Ethereum;
+use quorate_types::{Account, Claim, Decode, Encode, EntryKey, Outcome, Receipt};
 use serde::Serialize;
 
 use crate::commands::account::ShownBalance;
@@ -66,6 +67,9 @@ enum ShownClaim {
     Entry {
         key: String,
         value: String,
+        /// Where the entry names the market's vault on Ethereum.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        vault: Option<String>,
     },
 }
 
@@ -116,6 +120,10 @@ impl ShownClaim {
             Claim::Entry { key, value, .. } => Self::Entry {
                 key: hex::encode(key.to_bytes()),
                 value: hex::encode(value),
+                vault: (*key == EntryKey::Ethereum)
+                    .then(|| Ethereum::from_bytes(value).ok())
+                    .flatten()
+                    .map(|known| format!("0x{}", known.vault)),
             },
         }
     }
@@ -201,7 +209,10 @@ impl ShownClaim {
                 lines.extend(withdrawal.iter().map(|it| ("withdrawal", it.text())));
                 lines
             }
-            Self::Entry { key, value } => vec![
+            Self::Entry {
+                vault: Some(vault), ..
+            } => vec![("proved", format!("that the market's vault is {vault}"))],
+            Self::Entry { key, value, .. } => vec![
                 ("proved", format!("what the market keeps under {key}")),
                 ("value", value.clone()),
             ],
