@@ -6,7 +6,7 @@ use quorate_settlement::simulation::{Input, Options, Setting, run};
 use quorate_settlement::{EntryKey, Market, MarketError, SignedOperation};
 use quorate_types::{Decode, Encode};
 
-static LOG: LazyLock<Vec<(quorate_settlement::Context, Input)>> = LazyLock::new(|| {
+pub(crate) static LOG: LazyLock<Vec<(quorate_settlement::Context, Input)>> = LazyLock::new(|| {
     let options = Options {
         blocks: 25,
         keeps_log: true,

@@ -10,6 +10,7 @@ mod encodings;
 mod expiry;
 mod extremes;
 mod fills;
+mod formats;
 mod insiders;
 mod largest;
 mod liquidation;
