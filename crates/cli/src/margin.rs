@@ -91,6 +91,11 @@ async fn explain(args: &MarginExplainArgs, endpoint: &str, json: bool) -> Result
         output::write(path, picture.as_bytes())?;
     }
     output::print(json, &facts, Facts::text)?;
+    if !json && matches!(args.subject, MarginSubject::Account(_)) {
+        tell!(
+            "note: this is the word of {endpoint}, and no proof: `quorate account show` proves balances, positions and calls"
+        );
+    }
     Ok(())
 }
 

@@ -293,8 +293,8 @@ reject_codes! {
     EthereumKnown = 6202, "says nothing new of Ethereum";
     /// The account has what it needs to keep its positions.
     NotCallable = 7001, "the account is above maintenance margin";
-    /// No margin call has run out.
-    GraceRunning = 7002, "no margin call has run out";
+    /// No margin call has run out; or, for an absorption, no auction.
+    GraceRunning = 7002, "the margin call, or the auction, has not run out";
     /// A smaller part would do.
     PortionTooLarge = 7003, "a smaller part would do";
     /// The liquidator would be below initial margin.
@@ -303,8 +303,8 @@ reject_codes! {
     AuctionPrice = 7005, "the auction does not grant this discount yet";
     /// The account is worth something.
     NotInsolvent = 7006, "the account is not insolvent";
-    /// The instrument is not settled.
-    NotSettled = 8001, "the instrument is not settled";
+    /// The instrument has not expired, or has no settlement price.
+    NotSettled = 8001, "the instrument has not expired, or has no settlement price";
     /// The instrument is settled and paid out, or must be paid out first.
     AlreadySettled = 8002, "settled already";
     /// The settlement price is recorded already.

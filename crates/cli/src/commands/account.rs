@@ -1,5 +1,7 @@
 //! `quorate account`.
 
+mod status;
+
 use quorate_console::caught_up::warn_if_behind;
 use quorate_console::client::Client;
 use quorate_console::failure::Failure;
@@ -7,12 +9,13 @@ use quorate_console::output;
 use quorate_console::tell;
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
-use quorate_settlement::{Holds, Status};
+use quorate_settlement::Holds;
 use quorate_types::{Account, AccountId, AssetId, EntryKey, Height, IdentityKey};
 use serde::Serialize;
 
 use super::entry::{Entry, entry};
 use crate::args::{AccountCommand, TrustArgs};
+pub(crate) use status::ShownStatus;
 
 #[derive(Serialize)]
 struct Shown {
@@ -94,12 +97,8 @@ impl Shown {
 
 #[derive(Serialize)]
 struct ShownTrading {
-    /// `active`, `called`, `liquidating` or `closed`.
-    status: &'static str,
-    /// The round from which it may be liquidated, or is.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    liquidation_round: Option<u64>,
-    debt_atoms: String,
+    #[serde(flatten)]
+    status: ShownStatus,
     positions: Vec<ShownPosition>,
 }
 
@@ -108,41 +107,38 @@ struct ShownPosition {
     instrument: u32,
     /// Negative if short.
     lots: i64,
+    /// What a future or a perpetual was bought (negative) or sold at and is not paid yet, in quote atoms.
+    entry_atoms: String,
 }
 
 impl ShownTrading {
     fn new(account: &quorate_settlement::Account) -> Self {
-        let (status, liquidation_round) = match account.status {
-            Status::Active => ("active", None),
-            Status::Called { deadline } => ("called", Some(deadline.0)),
-            Status::Liquidating { since } => ("liquidating", Some(since.0)),
-            Status::Closed => ("closed", None),
-        };
         let positions = account.positions.iter().map(|(id, held)| ShownPosition {
             instrument: id.0,
             lots: held.lots,
+            entry_atoms: held.entry.to_string(),
         });
         Self {
-            status,
-            liquidation_round,
-            debt_atoms: account.debt.to_string(),
+            status: ShownStatus::new(account),
             positions: positions.collect(),
         }
     }
 
     fn text(&self) -> String {
-        let mut text = format!("status     {}", self.status);
-        if let Some(round) = self.liquidation_round {
-            text.push_str(&format!(", liquidation from round {round} on"));
-        }
-        if self.debt_atoms != "0" {
-            text.push_str(&format!(", owes {} atoms of quote", self.debt_atoms));
-        }
-        text.push('\n');
-        for ShownPosition { instrument, lots } in &self.positions {
+        let mut text = format!("status     {}\n", self.status.text());
+        for ShownPosition {
+            instrument,
+            lots,
+            entry_atoms,
+        } in &self.positions
+        {
             text.push_str(&format!(
-                "position   {lots} lots of instrument {instrument}\n"
+                "position   {lots} lots of instrument {instrument}"
             ));
+            if entry_atoms != "0" {
+                text.push_str(&format!(", with an entry of {entry_atoms} atoms of quote"));
+            }
+            text.push('\n');
         }
         text
     }
@@ -342,7 +338,7 @@ fn text(shown: &Shown) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_settlement::Position;
+    use quorate_settlement::{Position, Status};
     use quorate_types::{IdentityKey, InstrumentId, Round};
     use serde_json::json;
 
@@ -364,13 +360,13 @@ mod tests {
         let shown = ShownTrading::new(&account);
         assert_eq!(
             shown.text(),
-            "status     called, liquidation from round 90 on, owes 7 atoms of quote\nposition   -3 lots of instrument 2\n"
+            "status     called, liquidation from round 90 on, owes 7 atoms of quote\nposition   -3 lots of instrument 2, with an entry of 60 atoms of quote\n"
         );
         let expected = json!({
             "status": "called",
             "liquidation_round": 90,
             "debt_atoms": "7",
-            "positions": [{ "instrument": 2, "lots": -3 }],
+            "positions": [{ "instrument": 2, "lots": -3, "entry_atoms": "60" }],
         });
         assert_eq!(json!(shown), expected);
     }

@@ -47,7 +47,7 @@ impl Arrived {
             "note         the account may have been opened after the payment came, which has gone back then: go by the balance\n"
         };
         format!(
-            "arrived      at shard {} by height {}, whose account has {} atoms{collateral}, proved, trusting {}\n{doubt}",
+            "arrived      at shard {} by height {}, where the account is proved to have {} atoms{collateral}, trusting {}\n{doubt}",
             self.shard, self.height, self.free, self.trusted
         )
     }

@@ -114,8 +114,9 @@ impl Market {
             }
             Err(failure) => Err(failure),
             Ok(mut shown) => {
-                if let Some(height) = shown.certified_at() {
-                    let asked = Standing::after(&self.client, &self.trust, account, body, height);
+                if let Some((height, outcome)) = shown.certified() {
+                    let asked =
+                        Standing::after(&self.client, &self.trust, account, body, outcome, height);
                     // It has happened, whatever comes of this.
                     tokio::select! {
                         biased;

@@ -38,7 +38,7 @@ pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 pub(crate) use events::ShownEvent;
 use handed::rejected;
 pub(crate) use handed::{Handed, Signed};
-pub(crate) use rejection::is_rejected_with;
+pub(crate) use rejection::{MARKET_LACKS, is_rejected_with};
 pub(crate) use standing::Standing;
 pub(crate) use witnesses::Witnesses;
 
@@ -106,9 +106,29 @@ impl Shown {
         }
     }
 
-    /// The height that a certificate proves it at.
-    pub(crate) fn certified_at(&self) -> Option<Height> {
-        self.height.filter(|_| self.verified).map(Height)
+    /// The failure of somebody who has asked after it, and may pay anew on this answer.
+    fn rejected(&self, id: &TransactionId, code: RejectCode) -> Failure {
+        let whose = match self.verified {
+            true => format!("certified, trusting {}", self.trusted),
+            false => "not certified yet, so ask again before you pay anew".to_owned(),
+        };
+        let facts = json!({
+            "transaction": id.to_hex(),
+            "rejected": code.name(),
+            "verified": self.verified,
+            "trusted": self.trusted,
+        });
+        let failure = rejected(id, self.height.unwrap_or_default(), code).with_facts(facts);
+        match failure.kind() {
+            Kind::Rejected => failure.advise(format!("That receipt is {whose}.")),
+            _ => failure,
+        }
+    }
+
+    /// The height that a certificate proves it at, and what it came to.
+    pub(crate) fn certified(&self) -> Option<(Height, &Outcome)> {
+        let height = self.height.filter(|_| self.verified).map(Height);
+        height.zip(self.outcome.as_ref())
     }
 }
 
@@ -480,8 +500,7 @@ async fn show(
     match client.outcome(*id).await? {
         Some(outcome) => {
             if let Some(code) = judge(&mut shown, &outcome, id, &trust)? {
-                let facts = json!({ "transaction": id.to_hex(), "rejected": code.name() });
-                return Err(rejected(id, shown.height.unwrap_or_default(), code).with_facts(facts));
+                return Err(shown.rejected(id, code));
             }
         }
         None => shown.status = "pending",
@@ -554,7 +573,7 @@ pub(crate) fn text(shown: &Shown) -> String {
         format!("receipt and certificate, trusting {}", shown.trusted)
     } else if let Some(agreed) = shown.agreed {
         format!(
-            "not certified yet, but {agreed} validators give the same receipt: one of them is honest"
+            "not certified yet, but {agreed} validators give the same receipt: if they are different members, one is honest"
         )
     } else {
         "no: it is not certified yet".into()

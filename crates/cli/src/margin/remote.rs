@@ -10,7 +10,7 @@ use quorate_rpc::settlement::v1::{
     PositionMargin, Scenario,
 };
 use quorate_rpc::types::v1::Verdict;
-use quorate_settlement::{Clock, Feed};
+use quorate_settlement::{Account, Clock, Feed};
 use quorate_types::limits::FEEDS_MAX;
 use quorate_types::{AccountId, Decode, Encode, EntryKey, FeedId};
 use tonic::Code;
@@ -19,6 +19,7 @@ use super::plot::{self, Figure, Point};
 use super::shown::{
     Facts, FeedFacts, LineFacts, OperationFacts, PartFacts, PositionFacts, ScenarioFacts,
 };
+use crate::commands::account::ShownStatus;
 
 /// Collateral stands under its asset's number with this bit set.
 const COLLATERAL: u32 = 1 << 31;
@@ -41,6 +42,8 @@ pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, S
     })?;
     let answer = answer.into_inner();
     let (mut facts, picture) = read(&answer).or_fail(Kind::Endpoint)?;
+    let held: Account = entry(&client, EntryKey::Account(*account)).await?;
+    facts.status = Some(ShownStatus::new(&held));
     for (facts, feed) in facts.feeds.iter_mut().zip(&answer.feeds) {
         // The clock first: a later one could make a round look stale that has a successor.
         let clock: Clock = entry(&client, EntryKey::Clock).await?;
@@ -53,7 +56,7 @@ pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, S
     Ok((facts, picture))
 }
 
-/// An entry that every market has. Like all else here, it is the validator's word.
+/// An entry that must be there. Like all else here, it is the validator's word.
 async fn entry<T: Decode>(client: &Client, key: EntryKey) -> Result<T, Failure> {
     let request = GetEntryRequest {
         key: key.to_bytes().into(),
@@ -82,6 +85,7 @@ fn read(answer: &GetMarginResponse) -> anyhow::Result<(Facts, String)> {
             Verdict::Open => "open",
             Verdict::Unspecified => anyhow::bail!("the answer's verdict is unknown"),
         },
+        status: None,
         robust: quote(robust),
         upper: quote(atoms(&outlook.upper_atoms)?),
         surplus: quote(surplus),

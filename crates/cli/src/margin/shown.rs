@@ -8,11 +8,15 @@ use quorate_margin::{FeedExplanation, Verdict};
 use serde::Serialize;
 
 use super::situation::Situation;
+use crate::commands::account::ShownStatus;
 
 /// What `explain` found. Amounts are decimal numbers of the quote asset.
 #[derive(Debug, Serialize)]
 pub(super) struct Facts {
     pub(super) verdict: &'static str,
+    /// On a running market. No verdict ends a call, or pays a debt.
+    #[serde(flatten)]
+    pub(super) status: Option<ShownStatus>,
     /// R, over every order and part of what is pending, at initial margin.
     pub(super) robust: String,
     /// U, over every order and part of what is certified, at maintenance margin.
@@ -112,6 +116,7 @@ impl Facts {
                 Verdict::MustBreach => "must_breach",
                 Verdict::Open => "open",
             },
+            status: None,
             robust: quote(of.robust),
             upper: quote(of.upper),
             surplus: quote(of.surplus),
@@ -127,6 +132,9 @@ impl Facts {
 
     pub(super) fn text(&self) -> String {
         let mut text = format!("{}\n", self.meaning());
+        if let Some(warning) = self.status.as_ref().and_then(ShownStatus::warning) {
+            let _ = writeln!(text, "Mind: {warning}.");
+        }
         for FeedFacts { feed, out, .. } in &self.feeds {
             if let Some(why) = out {
                 let _ = writeln!(

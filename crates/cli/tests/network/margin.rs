@@ -78,7 +78,11 @@ fn assert_shows_the_market(devnet: &Devnet) {
     let [mark, price] = prices.map(|it| it.as_str().unwrap().parse::<f64>().unwrap());
     assert!((0.5..2.0).contains(&(mark / price)), "{shown}");
     assert_eq!(shown["assets"][0]["asset"], 1, "{shown}");
+    assert_ne!(shown["assets"][0]["present_atoms"], "0", "{shown}");
     assert_eq!(shown["parameters"]["fee_ppm"], 200, "{shown}");
+    // No file is written, so any name will do.
+    let (_, story) = devnet.typed("quorate proof get vault --out /dev/null/vault.proof", 4);
+    assert!(story.contains("no vault on Ethereum"), "{story}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -106,7 +110,13 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
     margin("release --asset 1 --amount 70", 0);
     let story = margin("post --amount 30", 10);
     assert!(story.contains("--asset 1"), "{story}");
-    margin("post --asset 1 --amount 30", 0);
+    let (posted, _) = devnet.typed(
+        &format!("quorate margin post --asset 1 --amount 30 {key}"),
+        0,
+    );
+    let well = json!({ "repaid_atoms": "0", "status": "active", "debt_atoms": "0" });
+    assert_eq!(posted["posted"], well);
+    assert_eq!(devnet.typed(&devnet.explain, 0).0["status"], "active");
     let (shown, _) = devnet.typed(&format!("quorate account show {account}"), 0);
     assert_eq!(shown["free"][0]["atoms"], "40", "{shown}");
     let pay = format!("quorate tx transfer --to {venue} --asset 1 --amount 41 {key}");

@@ -166,7 +166,7 @@ async fn f_and_one_equal_receipts_spare_the_wait_for_a_certificate() {
 
     for (wrong, told) in [
         (
-            ["--wait", "committed", "--witness", &endpoint],
+            ["--wait", "committed", "--witness", &format!("{endpoint}/")],
             "named twice",
         ),
         (

@@ -45,6 +45,14 @@ impl Asset {
             dust: 0,
         }
     }
+
+    /// All atoms that are in the market: no more can leave it.
+    #[must_use]
+    pub fn present(&self) -> u128 {
+        let signed = |atoms| i128::try_from(atoms).unwrap_or(i128::MAX);
+        let stayed = signed(self.deposited).saturating_sub(signed(self.withdrawn));
+        u128::try_from(stayed.saturating_add(self.abroad)).unwrap_or(0)
+    }
 }
 
 impl Encode for Asset {

@@ -9,7 +9,7 @@ use quorate_types::{AccountId, AssetId, Hash32, Predecessor, RejectCode, Round};
 use super::Market;
 use super::journal::signed;
 use crate::applied::{Applied, Event};
-use crate::entity::{Account, Holds};
+use crate::entity::{Account, Asset, Holds};
 use crate::limits::ABROAD_MAX;
 use crate::operation::{Joint, JointBody, Signer};
 
@@ -84,12 +84,7 @@ impl Market {
 
     /// All atoms of an asset that are in the market.
     pub(super) fn present(&self, asset: AssetId) -> u128 {
-        let Some(facts) = self.assets.get(&asset) else {
-            return 0;
-        };
-        let stayed = signed(facts.deposited).saturating_sub(signed(facts.withdrawn));
-        let present = stayed.saturating_add(facts.abroad);
-        u128::try_from(present).unwrap_or(0)
+        self.assets.get(&asset).map_or(0, Asset::present)
     }
 
     /// Requires that so much is in the market, and held for nobody. Free balances can be more: gains are paid when they are marked,

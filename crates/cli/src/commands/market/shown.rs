@@ -81,6 +81,8 @@ pub(super) struct ShownAsset {
     decimals: u8,
     /// None for the quote asset.
     collateral: Option<ShownCollateral>,
+    /// What came in and has not left: no more can leave, whatever free balances say.
+    present_atoms: String,
     insurance_atoms: String,
     fees_atoms: String,
 }
@@ -191,12 +193,13 @@ impl ShownAsset {
                 haircut_initial_bp: it.haircut_initial_bp,
                 haircut_maintenance_bp: it.haircut_maintenance_bp,
             }),
+            present_atoms: asset.present().to_string(),
             insurance_atoms: asset.insurance.to_string(),
             fees_atoms: asset.fees.to_string(),
         }
     }
 
-    fn row(&self) -> [String; 5] {
+    fn row(&self) -> [String; 6] {
         let counts = self.collateral.as_ref().map(|it| {
             let [initial, maintenance] =
                 [it.haircut_initial_bp, it.haircut_maintenance_bp].map(percent);
@@ -209,6 +212,7 @@ impl ShownAsset {
             self.asset.to_string(),
             self.decimals.to_string(),
             counts.unwrap_or_else(|| "in full: it is the quote asset".into()),
+            self.present_atoms.clone(),
             self.insurance_atoms.clone(),
             self.fees_atoms.clone(),
         ]
@@ -242,6 +246,7 @@ impl Shown {
             "asset",
             "decimals",
             "counts as collateral",
+            "in the market, atoms",
             "insurance, atoms",
             "fees, atoms",
         ];

@@ -5,10 +5,11 @@ use std::path::Path;
 
 use quorate_console::failure::Failure;
 use quorate_console::shell;
-use quorate_settlement::{Account, Body, Budget};
+use quorate_settlement::{Account, Body, Budget, Status};
 use quorate_types::{AccountId, AssetId, FeedId, RejectCode};
 
-use crate::commands::transaction::is_rejected_with;
+use crate::commands::account::ShownStatus;
+use crate::commands::transaction::{MARKET_LACKS, is_rejected_with};
 
 /// What the state has of all that an operation names.
 pub(super) struct Seen {
@@ -44,7 +45,21 @@ impl Seen {
                 "the account {id} does not exist yet: `quorate tx create-account` opens it, or its first deposit (--sub names another one of the same owner)"
             ));
         };
+        let is_with = |code| is_rejected_with(&failure, code);
         let story = match *body {
+            Body::Release { .. } | Body::GrantBudget { .. }
+                if is_with(RejectCode::Frozen)
+                    && matches!(held.status, Status::Liquidating { .. }) =>
+            {
+                ShownStatus::new(held).warning()
+            }
+            Body::Withdraw { asset, amount, .. }
+                if is_with(RejectCode::InsufficientFree) && amount <= held.free_of(asset) =>
+            {
+                Some(format!(
+                    "the account has that much, unless a payment is under way; but {MARKET_LACKS}"
+                ))
+            }
             Body::Transfer {
                 to, asset, amount, ..
             } => self
@@ -205,6 +220,22 @@ mod tests {
         );
         // It was refused for something else.
         assert_eq!(told(0, &withdraw(5)), "refused");
+    }
+
+    #[test]
+    fn a_refusal_that_is_not_for_the_balance_says_what_it_is_for() {
+        let mut held = Account::new(IdentityKey([7; 32]), 0);
+        held.free.insert(ASSET, 5);
+        (held.status, held.debt) = (Status::Liquidating { since: Round(4) }, 9);
+        let seen = Seen::new(held.id(), Some(held));
+        let lacks = |amount| story(&seen, &withdraw(amount), Some(RejectCode::InsufficientFree));
+        assert!(lacks(5).contains(MARKET_LACKS) && !lacks(6).contains(MARKET_LACKS));
+        let release = Body::Release {
+            asset: ASSET,
+            amount: 1,
+        };
+        let frozen = story(&seen, &release, Some(RejectCode::Frozen));
+        assert!(frozen.contains("owes 9 atoms"), "{frozen}");
     }
 
     #[test]

@@ -7,10 +7,14 @@ use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::shell;
 use quorate_console::trust::Trust;
+use quorate_rpc::common::v1::Execution;
 use quorate_types::{Account, AccountId, Body, RejectCode, ShardId};
 
 use crate::args::SigningArgs;
 use crate::commands::account;
+
+/// Why money that an account has does not leave a market.
+pub(crate) const MARKET_LACKS: &str = "a market pays out no more than is in it, which `quorate market show` has: gains are paid before losses are collected";
 
 /// Adds to a rejection what the certified state says of the accounts that the transaction names.
 pub(super) async fn explain(
@@ -48,7 +52,18 @@ pub(super) async fn explain(
         && let Ok((Some(payer), _)) = account::read_free(client, trust, from).await
         && let Some(story) = balance(&payer, body)
     {
-        return failure.context(story);
+        let is_covered =
+            matches!(*body, Body::Send { asset, amount, .. } if amount <= payer.free_of(asset));
+        let failure = failure.context(story);
+        if is_covered
+            && client
+                .info()
+                .await
+                .is_ok_and(|it| it.execution() == Execution::Market)
+        {
+            return failure.advise(format!("Or the market lacks it: {MARKET_LACKS}."));
+        }
+        return failure;
     }
     let absent = async |id: &AccountId| {
         let read = account::read_free(client, trust, id).await;

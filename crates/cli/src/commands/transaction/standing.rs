@@ -1,12 +1,13 @@
-//! How an account stands with a venue after a grant, a revocation or a cancel: their receipts do not tell.
+//! How an account stands after a grant, a revocation, a cancel or a post: their receipts do not tell.
 
 use quorate_console::client::Client;
 use quorate_console::failure::Failure;
 use quorate_console::trust::Trust;
-use quorate_settlement::{Body, Budget, BudgetKey, Cancels, OrdersKey};
-use quorate_types::{AccountId, Decode, EntryKey, Height};
+use quorate_settlement::{Account, Body, Budget, BudgetKey, Cancels, OrdersKey};
+use quorate_types::{AccountId, Decode, EntryKey, Height, Outcome};
 use serde::Serialize;
 
+use super::super::account::ShownStatus;
 use super::super::entry::entry;
 
 /// As the state proves it at the operation's height.
@@ -23,6 +24,12 @@ pub(crate) enum Standing {
     },
     /// The cancel that reaches furthest, which may be an earlier one.
     Cancelled { below_nonce: u64, from_round: u64 },
+    Posted {
+        /// What has paid debt, and so is no collateral.
+        repaid_atoms: String,
+        #[serde(flatten)]
+        status: ShownStatus,
+    },
 }
 
 impl Standing {
@@ -32,6 +39,7 @@ impl Standing {
         trust: &Trust,
         account: AccountId,
         body: &Body,
+        outcome: &Outcome,
         height: Height,
     ) -> Result<Option<Self>, Failure> {
         Ok(match *body {
@@ -57,8 +65,25 @@ impl Standing {
                     from_round: last.from.0,
                 })
             }
+            Body::Post { .. } => {
+                let held: Option<Account> =
+                    read(client, trust, &EntryKey::Account(account), height).await?;
+                held.map(|held| Self::posted(&held, outcome))
+            }
             _ => None,
         })
+    }
+
+    fn posted(account: &Account, outcome: &Outcome) -> Self {
+        let deltas = match outcome {
+            Outcome::Market { deltas, .. } => &deltas[..],
+            Outcome::Applied { .. } | Outcome::Rejected { .. } => &[],
+        };
+        let changes = deltas.iter().map(|delta| delta.change);
+        Self::Posted {
+            repaid_atoms: changes.fold(0, i128::saturating_sub).to_string(),
+            status: ShownStatus::new(account),
+        }
     }
 
     pub(crate) fn text(&self) -> String {
@@ -78,6 +103,15 @@ impl Standing {
             } => format!(
                 "cancelled    orders with nonces below {below_nonce}, and no others, from round {from_round} on\n"
             ),
+            Self::Posted {
+                repaid_atoms,
+                status,
+            } => {
+                let repaid = (repaid_atoms != "0")
+                    .then(|| format!("repaid       {repaid_atoms} atoms of debt\n"));
+                let warning = status.warning().map(|it| format!("mind         {it}\n"));
+                repaid.into_iter().chain(warning).collect()
+            }
         }
     }
 }
@@ -90,4 +124,36 @@ async fn read<T: Decode>(
 ) -> Result<Option<T>, Failure> {
     let entry = entry(client, trust, key, Some(height)).await?;
     Ok(entry.and_then(|entry| entry.value))
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_settlement::Status;
+    use quorate_types::{AssetId, BalanceDelta, Bucket, IdentityKey, Round};
+
+    use super::*;
+
+    #[test]
+    fn a_post_says_what_it_has_repaid_and_what_is_still_owed() {
+        let mut account = Account::new(IdentityKey([1; 32]), 0);
+        let told = |account: &Account, collateral| {
+            let deltas = [(Bucket::Free, -30), (Bucket::Collateral, collateral)];
+            let deltas = deltas.map(|(bucket, change)| BalanceDelta {
+                account: account.id(),
+                asset: AssetId(0),
+                bucket,
+                change,
+            });
+            let (deltas, events) = (deltas.into(), Vec::new());
+            Standing::posted(account, &Outcome::Market { deltas, events }).text()
+        };
+        assert_eq!(told(&account, 30), "");
+        assert_eq!(told(&account, 10), "repaid       20 atoms of debt\n");
+        (account.status, account.debt) = (Status::Liquidating { since: Round(4) }, 1);
+        let story = told(&account, 0);
+        assert!(
+            story.contains("30 atoms of debt") && story.contains("owes 1 "),
+            "{story}"
+        );
+    }
 }

@@ -6,9 +6,9 @@ use quorate_types::{
 
 use super::*;
 
-/// Wallets compare it with the height that a beacon has anchored.
+/// Wallets compare the height with the one that a beacon has anchored.
 #[test]
-fn the_height_of_what_is_certified_is_the_certificates() {
+fn only_a_certificate_proves_a_height_or_a_rejection() {
     let receipt = Receipt {
         transaction: TransactionId([1; 32]),
         outcome: Outcome::Applied { deltas: Vec::new() },
@@ -47,4 +47,17 @@ fn the_height_of_what_is_certified_is_the_certificates() {
     let mut shown = Shown::new(&receipt.transaction, &trust);
     let judged = judge(&mut shown, &outcome, &receipt.transaction, &trust);
     assert_eq!((judged.unwrap(), shown.height), (None, Some(90)));
+    let proved = shown.rejected(&receipt.transaction, RejectCode::InsufficientFree);
+    assert!(proved.to_string().contains("is certified"), "{proved}");
+
+    // Anybody can say that something was rejected.
+    let bare = TransactionOutcome {
+        certificate: None,
+        ..outcome
+    };
+    let mut shown = Shown::new(&receipt.transaction, &trust);
+    judge(&mut shown, &bare, &receipt.transaction, &trust).unwrap();
+    let said = shown.rejected(&receipt.transaction, RejectCode::InsufficientFree);
+    assert!(said.to_string().contains("not certified"), "{said}");
+    assert_eq!(said.json().unwrap()["error"]["verified"], false);
 }

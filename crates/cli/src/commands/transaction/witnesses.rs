@@ -47,9 +47,10 @@ impl Witnesses {
                 "--witness needs --wait committed: a certificate needs no witness"
             ));
         }
-        let mut all = vec![client.endpoint()];
+        let mut all = vec![client.endpoint().trim_end_matches('/')];
         for endpoint in endpoints {
-            if all.contains(&endpoint.as_str()) {
+            let endpoint = endpoint.trim_end_matches('/');
+            if all.contains(&endpoint) {
                 return usage(anyhow!(
                     "{endpoint} is named twice: witnesses are different validators"
                 ));
