@@ -291,8 +291,8 @@ reject_codes! {
     EthereumProof = 6201, "not proved by what the market knows of Ethereum";
     /// It says nothing new of Ethereum.
     EthereumKnown = 6202, "says nothing new of Ethereum";
-    /// The account has what it needs to keep its positions.
-    NotCallable = 7001, "the account is above maintenance margin";
+    /// The account has what it needs to keep its positions; or, for a call, is called already.
+    NotCallable = 7001, "the account has maintenance margin, or is called already";
     /// No margin call has run out; or, for an absorption, no auction.
     GraceRunning = 7002, "the margin call, or the auction, has not run out";
     /// A smaller part would do.
@@ -300,7 +300,7 @@ reject_codes! {
     /// The liquidator would be below initial margin.
     LiquidatorMargin = 7004, "the liquidator would be below initial margin";
     /// The auction does not grant this discount yet; or, from rules 2 on, any slice of an insolvent account's positions.
-    AuctionPrice = 7005, "the auction does not grant this discount yet";
+    AuctionPrice = 7005, "the auction does not grant this discount yet, or the account is insolvent";
     /// The account is worth something.
     NotInsolvent = 7006, "the account is not insolvent";
     /// The instrument has not expired, or has no settlement price.
@@ -313,8 +313,8 @@ reject_codes! {
     Overflow = 9001, "a sum leaves its type's range";
     /// The feed is halted.
     Halted = 9002, "the feed is halted";
-    /// Not the next version of what is set.
-    ParameterVersion = 9003, "not the next version";
+    /// Parameters out of turn, or a listing under a number that is not free.
+    ParameterVersion = 9003, "not the next version, no later epoch, or another change waits; or the listing's number is not free";
     /// The key may not run validators, or not this one.
     NotOperator = 10001, "the key may not run this validator";
     /// No such validator is registered, or it has no seat there.

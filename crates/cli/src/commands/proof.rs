@@ -94,12 +94,12 @@ pub(crate) async fn fetch(
         (None, Some(path)) => verify_under(path, &bytes)?.warned(),
         (None, None) => Verdict::under(Trust::establish(None, client).await?, &bytes),
     };
-    let verified = verified.map_err(|error| {
+    let verified = verified.map_err(|error| match genesis {
         // A file does not name its chain, so a mix-up looks like a forgery.
-        let advice = format!(
-            "Unless the key, which is that of {source}, is of another chain than the endpoint."
-        );
-        unverified("proof", error).advise(advice)
+        Some(_) => unverified("proof", error).advise(format!(
+            "Unless {source} is of another chain than the endpoint."
+        )),
+        None => unverified("proof", error),
     })?;
     let found = verified.head().head().height;
     if height.is_some_and(|height| height != found) {

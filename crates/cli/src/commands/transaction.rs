@@ -108,9 +108,17 @@ impl Shown {
 
     /// The failure of somebody who has asked after it, and may pay anew on this answer.
     fn rejected(&self, id: &TransactionId, code: RejectCode) -> Failure {
+        use RejectCode::{BadEncoding, BadSequence, KeyScope};
         let whose = match self.verified {
             true => format!("certified, trusting {}", self.trusted),
-            false => "not certified yet, so ask again before you pay anew".to_owned(),
+            false => "not certified yet, and only this validator's word".to_owned(),
+        };
+        let is_final = self.verified && !matches!(code, BadEncoding | BadSequence | KeyScope);
+        let doubt = match is_final {
+            true => "",
+            false => {
+                " The transaction may still happen: do not pay anew, but hand in the same one again."
+            }
         };
         let facts = json!({
             "transaction": id.to_hex(),
@@ -120,7 +128,7 @@ impl Shown {
         });
         let failure = rejected(id, self.height.unwrap_or_default(), code).with_facts(facts);
         match failure.kind() {
-            Kind::Rejected => failure.advise(format!("That receipt is {whose}.")),
+            Kind::Rejected => failure.advise(format!("That receipt is {whose}.{doubt}")),
             _ => failure,
         }
     }

@@ -42,12 +42,13 @@ pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, S
     })?;
     let answer = answer.into_inner();
     let (mut facts, picture) = read(&answer).or_fail(Kind::Endpoint)?;
-    let held: Account = entry(&client, EntryKey::Account(*account)).await?;
-    facts.status = Some(ShownStatus::new(&held));
+    // Entries are of the certified height, which may not have the account yet.
+    let held: Option<Account> = entry(&client, EntryKey::Account(*account)).await?;
+    facts.status = held.as_ref().map(ShownStatus::new);
     for (facts, feed) in facts.feeds.iter_mut().zip(&answer.feeds) {
         // The clock first: a later one could make a round look stale that has a successor.
-        let clock: Clock = entry(&client, EntryKey::Clock).await?;
-        let feed: Feed = entry(&client, EntryKey::Feed(FeedId(feed.feed()))).await?;
+        let clock: Clock = required(&client, EntryKey::Clock).await?;
+        let feed: Feed = required(&client, EntryKey::Feed(FeedId(feed.feed()))).await?;
         facts.out = feed
             .fresh_round(clock.now_ms)
             .err()
@@ -56,8 +57,14 @@ pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, S
     Ok((facts, picture))
 }
 
-/// An entry that must be there. Like all else here, it is the validator's word.
-async fn entry<T: Decode>(client: &Client, key: EntryKey) -> Result<T, Failure> {
+/// An entry that every market has.
+async fn required<T: Decode>(client: &Client, key: EntryKey) -> Result<T, Failure> {
+    let found = entry(client, key).await?;
+    found.ok_or_else(|| client.incomplete("entry"))
+}
+
+/// Like all else here, it is the validator's word.
+async fn entry<T: Decode>(client: &Client, key: EntryKey) -> Result<Option<T>, Failure> {
     let request = GetEntryRequest {
         key: key.to_bytes().into(),
         height: None,
@@ -68,8 +75,8 @@ async fn entry<T: Decode>(client: &Client, key: EntryKey) -> Result<T, Failure> 
         .map_err(|status| client.refused(&status))?
         .into_inner()
         .value;
-    let value = value.ok_or_else(|| client.incomplete("entry"))?;
-    T::from_bytes(&value).or_fail(Kind::Endpoint)
+    let value = value.map(|value| T::from_bytes(&value)).transpose();
+    value.or_fail(Kind::Endpoint)
 }
 
 fn read(answer: &GetMarginResponse) -> anyhow::Result<(Facts, String)> {

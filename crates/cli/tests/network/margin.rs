@@ -3,6 +3,9 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
 
+use quorate_rpc::ledger::v1::GetProofRequest;
+use quorate_rpc::ledger::v1::get_proof_request::Subject;
+use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::settlement::v1::GetEntryRequest;
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_settlement::{Cancels, OrdersKey};
@@ -18,7 +21,7 @@ struct Devnet {
     exports: String,
     explain: String,
     grant: String,
-    _directory: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 impl Devnet {
@@ -41,7 +44,7 @@ impl Devnet {
             exports,
             explain,
             grant,
-            _directory: directory,
+            directory,
         }
     }
 
@@ -140,11 +143,20 @@ async fn a_client_moves_collateral_grants_cancels_and_revokes() {
         height: None,
     };
     let channel = connect(devnet.endpoint().into()).await.unwrap();
+    let height = cancelled["height"].as_u64();
+    let subject = Some(Subject::EntryKey(request.key.clone()));
+    let mut ledger = LedgerServiceClient::new(channel.clone());
+    let file = ledger.get_proof(GetProofRequest { subject, height }).await;
+    let path = devnet.directory.path().join("cancels.proof");
+    std::fs::write(&path, file.unwrap().into_inner().file).unwrap();
+    let (proved, _) = devnet.typed(&format!("quorate proof verify {}", path.display()), 0);
+    assert_eq!(proved["height"], cancelled["height"]);
     let answer = SettlementServiceClient::new(channel)
         .get_entry(request)
         .await;
     let cancels = Cancels::from_bytes(&answer.unwrap().into_inner().value.unwrap()).unwrap();
     assert_eq!(cancels.all()[0].below_nonce, 9);
+    assert_eq!(proved["value"], hex::encode(cancels.to_bytes()));
     assert_eq!(cancelled["cancelled"]["below_nonce"], 9);
     assert_eq!(
         cancelled["cancelled"]["from_round"],

@@ -138,8 +138,9 @@ pub mod submit_service_client {
     use crate::client;
     /// Takes transactions and tells what became of them.
     ///
-    /// A transaction is named by its own hash, so submitting it again is harmless: it is ordered at most once and has one
-    /// outcome. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
+    /// A transaction is named by its own hash, so submitting it again is harmless: it happens at most once. Only what anybody may ask
+    /// of a market, such as a mark, happens again, and the answer may then be the receipt of an earlier time: let each differ in
+    /// `valid_until_round`. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
     ///
     /// An answer with an outcome of a market may have up to 64 MiB: clients that are to read any have to allow it.
     #[derive(Clone, Debug)]
@@ -213,8 +214,9 @@ pub mod submit_service_server {
     pub const SERVICE_NAME: &str = "quorate.submit.v1.SubmitService";
     /// Takes transactions and tells what became of them.
     ///
-    /// A transaction is named by its own hash, so submitting it again is harmless: it is ordered at most once and has one
-    /// outcome. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
+    /// A transaction is named by its own hash, so submitting it again is harmless: it happens at most once. Only what anybody may ask
+    /// of a market, such as a mark, happens again, and the answer may then be the receipt of an earlier time: let each differ in
+    /// `valid_until_round`. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
     ///
     /// An answer with an outcome of a market may have up to 64 MiB: clients that are to read any have to allow it.
     #[tonic::async_trait]

@@ -47,11 +47,11 @@ impl ShownStatus {
     pub(crate) fn warning(&self) -> Option<String> {
         self.liquidation_round?;
         let remedy = match self.owes() {
-            true => "what it owes, in the quote asset",
-            false => "what is missing, and an atom if prices have recovered",
+            true => "what it owes at least, in the quote asset",
+            false => "an atom if prices have recovered",
         };
         Some(format!(
-            "the account is {}. That lasts until an operation leaves it with maintenance margin and no debt: `quorate margin post` {remedy}",
+            "the account is {}. That lasts until an operation leaves it with maintenance margin and no debt: `quorate margin post` what U of `quorate margin explain` is below zero, and {remedy}",
             self.text()
         ))
     }

@@ -49,6 +49,9 @@ fn only_a_certificate_proves_a_height_or_a_rejection() {
     assert_eq!((judged.unwrap(), shown.height), (None, Some(90)));
     let proved = shown.rejected(&receipt.transaction, RejectCode::InsufficientFree);
     assert!(proved.to_string().contains("is certified"), "{proved}");
+    let warns = |failure: &Failure| failure.to_string().contains("do not pay anew");
+    let early = shown.rejected(&receipt.transaction, RejectCode::BadSequence);
+    assert!(!warns(&proved) && warns(&early), "{proved}\n{early}");
 
     // Anybody can say that something was rejected.
     let bare = TransactionOutcome {
@@ -58,6 +61,9 @@ fn only_a_certificate_proves_a_height_or_a_rejection() {
     let mut shown = Shown::new(&receipt.transaction, &trust);
     judge(&mut shown, &bare, &receipt.transaction, &trust).unwrap();
     let said = shown.rejected(&receipt.transaction, RejectCode::InsufficientFree);
-    assert!(said.to_string().contains("not certified"), "{said}");
+    assert!(
+        said.to_string().contains("not certified") && warns(&said),
+        "{said}"
+    );
     assert_eq!(said.json().unwrap()["error"]["verified"], false);
 }
