@@ -1,7 +1,7 @@
 //! Keys that this process has made, and the shares that they have opened and that it has not run with. Nobody has signed in the term of
 //! such a share: there a lost disk has nothing to forget (ADR 0010). No file could tell that, for any may be a copy.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use quorate_types::{EncryptionKey, ThresholdKey};
@@ -18,30 +18,30 @@ pub(crate) fn made() -> MutexGuard<'static, Fresh> {
     MADE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Keys, the newest first, each with the last share that it has opened.
+/// Keys, the newest first, each with the shares that it has opened.
 #[derive(Default)]
-pub(crate) struct Fresh(VecDeque<(EncryptionKey, Option<ThresholdKey>)>);
+pub(crate) struct Fresh(VecDeque<(EncryptionKey, BTreeSet<ThresholdKey>)>);
 
 impl Fresh {
     pub(crate) fn note_key(&mut self, key: EncryptionKey) {
-        self.0.push_front((key, None));
+        self.0.push_front((key, BTreeSet::new()));
         self.0.truncate(KEPT);
     }
 
     /// The secret of `key` has opened a share.
     pub(crate) fn note_share(&mut self, share: ThresholdKey, key: &EncryptionKey) {
         if let Some((_, opened)) = self.0.iter_mut().find(|(made, _)| made == key) {
-            *opened = Some(share);
+            opened.insert(share);
         }
     }
 
     /// Something may be signed in the share's term from now on. Its key goes too, which could open it again.
     pub(crate) fn note_use(&mut self, share: &ThresholdKey) {
-        self.0.retain(|(_, opened)| opened.as_ref() != Some(share));
+        self.0.retain(|(_, opened)| !opened.contains(share));
     }
 
     pub(crate) fn has(&self, share: &ThresholdKey) -> bool {
-        (self.0.iter()).any(|(_, opened)| opened.as_ref() == Some(share))
+        self.0.iter().any(|(_, opened)| opened.contains(share))
     }
 }
 
@@ -59,6 +59,8 @@ mod tests {
         assert!(!fresh.has(&share));
         fresh.note_share(share, &made);
         assert!(fresh.has(&share));
+        // One key may serve two ceremonies.
+        fresh.note_share(ThresholdKey([4; _]), &made);
         fresh.note_use(&share);
         assert!(!fresh.has(&share));
         fresh.note_share(share, &made);
