@@ -1,4 +1,4 @@
-//! What the state of a market holds, verified.
+//! What the state of a market holds: verified, unless a function says that it is not.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use quorate_console::client::{Client, DEADLINE, within};
@@ -48,6 +48,22 @@ pub(crate) async fn entry<T: Decode>(
     let value = value.map(|value| T::from_bytes(&value)).transpose();
     let value = value.or_fail(Kind::Endpoint)?;
     Ok(Some(Entry { value, header }))
+}
+
+/// An entry of the newest certified state, on a validator's word.
+pub(crate) async fn stated<T: Decode>(
+    client: &Client,
+    key: &EntryKey,
+) -> Result<Option<T>, Failure> {
+    let request = GetEntryRequest {
+        key: key.to_bytes().into(),
+        height: None,
+    };
+    let mut settlement = SettlementServiceClient::new(client.channel());
+    let answer = settlement.get_entry(within(request, DEADLINE)).await;
+    let answer = answer.map_err(|status| client.refused(&status))?;
+    let value = answer.into_inner().value.map(|value| T::from_bytes(&value));
+    value.transpose().or_fail(Kind::Endpoint)
 }
 
 /// Those of many entries that are there at a header's height, in no order. The others are proved absent.

@@ -1,16 +1,15 @@
 //! What a market knows of Ethereum.
 
 use anyhow::Context;
-use quorate_console::client::{Client, DEADLINE, within};
+use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_rpc::settlement::v1::GetEntryRequest;
-use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_settlement::Ethereum;
-use quorate_types::{Decode, Encode, EntryKey};
+use quorate_types::EntryKey;
 use serde::Serialize;
 
 use crate::args::TrustArgs;
+use crate::commands::entry::stated;
 use crate::commands::operation::Market;
 
 /// What is wrong where there is no vault.
@@ -58,14 +57,6 @@ pub(super) async fn proved(market: &Market) -> Result<Ethereum, Failure> {
 
 /// What the market says that it knows. Nothing of it is verified: whoever acts on a lie is refused.
 pub(super) async fn known(client: &Client) -> Result<Ethereum, Failure> {
-    let request = GetEntryRequest {
-        key: EntryKey::Ethereum.to_bytes().into(),
-        height: None,
-    };
-    let mut settlement = SettlementServiceClient::new(client.channel());
-    let answer = settlement.get_entry(within(request, DEADLINE)).await;
-    let answer = answer.map_err(|status| client.refused(&status))?;
-    let value = answer.into_inner().value;
-    let value = value.context(NO_VAULT).or_fail(Kind::Other)?;
-    Ethereum::from_bytes(&value).or_fail(Kind::Endpoint)
+    let known = stated(client, &EntryKey::Ethereum).await?;
+    known.context(NO_VAULT).or_fail(Kind::Other)
 }

@@ -6,13 +6,13 @@ use quorate_console::decimal::{price, quote};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceClient;
 use quorate_rpc::settlement::v1::{
-    CreditLine, FeedMargin, GetEntryRequest, GetMarginRequest, GetMarginResponse, PendingOperation,
-    PositionMargin, Scenario,
+    CreditLine, FeedMargin, GetMarginRequest, GetMarginResponse, PendingOperation, PositionMargin,
+    Scenario,
 };
 use quorate_rpc::types::v1::Verdict;
 use quorate_settlement::{Account, Clock, Feed};
 use quorate_types::limits::FEEDS_MAX;
-use quorate_types::{AccountId, Decode, Encode, EntryKey, FeedId};
+use quorate_types::{AccountId, Decode, EntryKey, FeedId};
 use tonic::Code;
 
 use super::plot::{self, Figure, Point};
@@ -20,6 +20,7 @@ use super::shown::{
     Facts, FeedFacts, LineFacts, OperationFacts, PartFacts, PositionFacts, ScenarioFacts,
 };
 use crate::commands::account::ShownStatus;
+use crate::commands::entry::stated;
 
 /// Collateral stands under its asset's number with this bit set.
 const COLLATERAL: u32 = 1 << 31;
@@ -43,7 +44,7 @@ pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, S
     let answer = answer.into_inner();
     let (mut facts, picture) = read(&answer).or_fail(Kind::Endpoint)?;
     // Entries are of the certified height, which may not have the account yet.
-    let held: Option<Account> = entry(&client, EntryKey::Account(*account)).await?;
+    let held: Option<Account> = stated(&client, &EntryKey::Account(*account)).await?;
     facts.status = held.as_ref().map(ShownStatus::new);
     for (facts, feed) in facts.feeds.iter_mut().zip(&answer.feeds) {
         // The clock first: a later one could make a round look stale that has a successor.
@@ -57,26 +58,10 @@ pub(super) async fn ask(account: &AccountId, endpoint: &str) -> Result<(Facts, S
     Ok((facts, picture))
 }
 
-/// An entry that every market has.
+/// An entry that every market has. Like all else here, it is the validator's word.
 async fn required<T: Decode>(client: &Client, key: EntryKey) -> Result<T, Failure> {
-    let found = entry(client, key).await?;
+    let found = stated(client, &key).await?;
     found.ok_or_else(|| client.incomplete("entry"))
-}
-
-/// Like all else here, it is the validator's word.
-async fn entry<T: Decode>(client: &Client, key: EntryKey) -> Result<Option<T>, Failure> {
-    let request = GetEntryRequest {
-        key: key.to_bytes().into(),
-        height: None,
-    };
-    let mut settlement = SettlementServiceClient::new(client.channel());
-    let answer = settlement.get_entry(within(request, DEADLINE)).await;
-    let value = answer
-        .map_err(|status| client.refused(&status))?
-        .into_inner()
-        .value;
-    let value = value.map(|value| T::from_bytes(&value)).transpose();
-    value.or_fail(Kind::Endpoint)
 }
 
 fn read(answer: &GetMarginResponse) -> anyhow::Result<(Facts, String)> {
