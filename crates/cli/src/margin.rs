@@ -125,3 +125,25 @@ fn from_file(path: &Path) -> Result<(Facts, String), Failure> {
     let picture = plot::svg(of.robust, of.surplus, &figures);
     Ok((Facts::new(&situation)?, picture))
 }
+
+#[cfg(test)]
+mod tests {
+    use quorate_settlement::{Account, Status};
+    use quorate_types::{IdentityKey, Round};
+
+    use super::*;
+    use crate::commands::account::ShownStatus;
+
+    #[test]
+    fn a_good_verdict_does_not_hide_a_call() {
+        let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/examples/margin");
+        let (mut facts, _) = from_file(&examples.join("holds.toml")).unwrap();
+        let mut account = Account::new(IdentityKey([1; 32]), 0);
+        account.status = Status::Called { deadline: Round(9) };
+        facts.status = Some(ShownStatus::new(&account));
+        let text = facts.text();
+        let (verdict, rest) = text.split_once('\n').unwrap();
+        assert!(verdict.starts_with("MUST HOLD"), "{text}");
+        assert!(rest.starts_with("Mind: the account is called"), "{text}");
+    }
+}

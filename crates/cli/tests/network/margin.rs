@@ -81,7 +81,8 @@ fn assert_shows_the_market(devnet: &Devnet) {
     let [mark, price] = prices.map(|it| it.as_str().unwrap().parse::<f64>().unwrap());
     assert!((0.5..2.0).contains(&(mark / price)), "{shown}");
     assert_eq!(shown["assets"][0]["asset"], 1, "{shown}");
-    assert_ne!(shown["assets"][0]["present_atoms"], "0", "{shown}");
+    let present = shown["assets"][0]["present_atoms"].as_str().unwrap();
+    assert!(present.parse::<u128>().unwrap() > 0, "{shown}");
     assert_eq!(shown["parameters"]["fee_ppm"], 200, "{shown}");
     // No file is written, so any name will do.
     let (_, story) = devnet.typed("quorate proof get vault --out /dev/null/vault.proof", 4);
