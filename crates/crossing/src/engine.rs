@@ -34,7 +34,7 @@ use crate::transaction::AtomicId;
 
 pub use credits::Transfer;
 pub use deliver::Delivered;
-pub use state::{AtomicStatus, StateError};
+pub use state::{AtomicStatus, StateError, Suspended};
 
 /// The state between shards of one shard, and every operation on it.
 ///

@@ -114,7 +114,7 @@ pub use accounts::{Accounts, AccountsError, MemoryAccounts};
 pub use audit::{AuditError, GlobalAsset, GlobalSupply, audit};
 pub use bundle::{Anchor, Bundle, BundleError, Opened};
 pub use channel::{CertifiedRoots, ChannelHead, Finality, TermError};
-pub use engine::{AtomicStatus, Crossing, Delivered, Sealed, StateError, Transfer};
+pub use engine::{AtomicStatus, Crossing, Delivered, Sealed, StateError, Suspended, Transfer};
 pub use error::{DeliverError, OrderError, ProveError, RequestError, SetupError};
 pub use event::{Alarm, Event};
 pub use message::{

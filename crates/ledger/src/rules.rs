@@ -201,7 +201,7 @@ impl Rules {
     }
 
     /// All assets.
-    pub(crate) fn assets(&self) -> impl Iterator<Item = AssetId> {
+    pub fn assets(&self) -> impl Iterator<Item = AssetId> {
         self.assets.iter().copied()
     }
 

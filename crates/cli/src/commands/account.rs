@@ -1,6 +1,7 @@
 //! `quorate account`.
 
 mod status;
+mod suspended;
 
 use quorate_console::caught_up::warn_if_behind;
 use quorate_console::client::Client;
@@ -10,7 +11,7 @@ use quorate_console::tell;
 use quorate_console::trust::{Trust, unverified};
 use quorate_light::VerifiedHeader;
 use quorate_settlement::Holds;
-use quorate_types::{Account, AccountId, AssetId, EntryKey, Height, IdentityKey};
+use quorate_types::{Account, AccountId, AssetId, EntryKey, Height, IdentityKey, ShardId};
 use serde::Serialize;
 
 use super::entry::{Entry, entry};
@@ -36,6 +37,9 @@ struct Shown {
     held: Vec<ShownBalance>,
     /// How many holds were made and ended.
     lock_version: u64,
+    /// Kept for an account that is not open.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    suspended: Vec<ShownBalance>,
     lanes: Vec<ShownLane>,
     height: u64,
     header_hash: String,
@@ -56,6 +60,7 @@ impl Shown {
             market: None,
             held: Vec::new(),
             lock_version: 0,
+            suspended: Vec::new(),
             lanes: Vec::new(),
             height: header.header().height.0,
             header_hash: header.hash().to_hex(),
@@ -264,7 +269,7 @@ async fn show(
     if height.is_none() {
         warn_if_behind(&client).await?;
     }
-    let shown = match entry(&client, &trust, &EntryKey::Account(id), height).await? {
+    let mut shown = match entry(&client, &trust, &EntryKey::Account(id), height).await? {
         Some(Entry { value, header }) => {
             let shown = Shown::new(&id, &header, &trust);
             match &value {
@@ -286,6 +291,12 @@ async fn show(
             }
         }
     };
+    // The shards of a network are numbered from 1.
+    if !shown.exists && height.is_none() && trust.key.shard() != ShardId(0) {
+        let kept = suspended::read(&client, &trust, id).await?;
+        let kept = kept.iter().map(|(asset, atoms)| (asset, atoms));
+        shown.suspended = kept.map(ShownBalance::new).collect();
+    }
     output::print(json, &shown, text)?;
     if !json && !shown.exists {
         let owned = meant_by_key(id);
@@ -325,6 +336,9 @@ fn text(shown: &Shown) -> String {
             "{} held for atomic transactions\n",
             balance.text()
         ));
+    }
+    for balance in &shown.suspended {
+        text.push_str(&format!("{} kept until it is opened\n", balance.text()));
     }
     text.extend(shown.market.as_ref().map(ShownTrading::text));
     for lane in &shown.lanes {

@@ -9,7 +9,8 @@ use quorate_rpc::crossing::v1::cross_shard_service_server::{
 };
 use quorate_rpc::crossing::v1::{
     GetAtomicRequest, GetAtomicResponse, GetBundleRequest, GetBundleResponse, GetChannelsRequest,
-    GetChannelsResponse, GetSupplyRequest, GetSupplyResponse,
+    GetChannelsResponse, GetSupplyRequest, GetSupplyResponse, GetSuspendedRequest,
+    GetSuspendedResponse,
 };
 use quorate_types::{AssetId, Certificate, Decode, Encode, MerkleTree, ShardId};
 use tonic::transport::Server;
@@ -37,6 +38,10 @@ impl CrossShardService for Captured {
 
     async fn get_bundle(&self, _: Request<GetBundleRequest>) -> Answer<GetBundleResponse> {
         Err(Status::unimplemented("bundles"))
+    }
+
+    async fn get_suspended(&self, _: Request<GetSuspendedRequest>) -> Answer<GetSuspendedResponse> {
+        Err(Status::unimplemented("accounts"))
     }
 
     async fn get_atomic(&self, _: Request<GetAtomicRequest>) -> Answer<GetAtomicResponse> {

@@ -1,6 +1,9 @@
 //! An atomic transaction pays somebody who does not sign, and on another shard.
 
-use crate::pair::{Shard, start_apart};
+use serde_json::{Value, json};
+
+use crate::committee::{finished, until};
+use crate::pair::{Relay, Shard, start_apart};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_payee_who_does_not_sign_must_have_an_open_account() {
@@ -29,4 +32,23 @@ async fn a_payee_who_does_not_sign_must_have_an_open_account() {
     submit(&key(&two), &[&ask], (2, &format!("its account is {open}")));
     submit(&open, &[&ask], (0, "It is handed in"));
     submit(&wrong, &["--unopened"], (0, "It is handed in"));
+
+    // Whoever asks for that account is told what waits for it.
+    let _relay = Relay::start([&one, &two], directory.path().join("relay.log"));
+    let (url, genesis) = (two.committee.public(0), two.genesis_file());
+    let show = |account: &str, more: &[&str]| {
+        let show = ["account", "show", account, "--endpoint", &url];
+        let output = finished(&[&show[..], &["--genesis", &genesis], more].concat());
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let told = || show(&wrong, &[]);
+    let is_kept = async || told().contains("7 atoms kept until it is opened");
+    until("the payment is kept", told, is_kept).await;
+    let suspended = |account: &str| {
+        let shown: Value = serde_json::from_str(&show(account, &["--json"])).unwrap();
+        assert_eq!(shown["exists"], false);
+        shown["suspended"].clone()
+    };
+    assert_eq!(suspended(&wrong), json!([{ "asset": 0, "atoms": "7" }]));
+    assert_eq!(suspended(&"cd".repeat(32)), Value::Null);
 }

@@ -100,6 +100,29 @@ impl AtomicStatus {
     }
 }
 
+/// What has come for an account that is not open, of one asset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Suspended(pub u128);
+
+impl Suspended {
+    /// Where the state says how much that is, if it is anything.
+    #[must_use]
+    pub fn key(account: AccountId, asset: AssetId) -> Hash32 {
+        Key::Suspended(account, asset).hash()
+    }
+
+    /// Reads the entry under that key.
+    ///
+    /// # Errors
+    /// [`StateError`].
+    pub fn from_entry(place: &Hash32, bytes: &[u8]) -> Result<Self, StateError> {
+        match read(place, bytes)? {
+            Entry::Suspended(_, atoms) => Ok(Self(atoms)),
+            _ => Err(StateError::Misplaced),
+        }
+    }
+}
+
 impl Crossing {
     /// What has changed since this was last asked: places in ascending order, and the bytes that stand there now; none where
     /// an entry is gone. To be asked between a seal and the next operation.

@@ -171,6 +171,12 @@ impl MarketAdmission {
         self.reservations.contains(id) || self.deliveries.contains(id)
     }
 
+    /// Whether this operation is pending, and happens again if it has happened before: what keepers ask for.
+    #[must_use]
+    pub fn is_repeatable(&self, id: &TransactionId) -> bool {
+        self.unpaid.is_repeatable(id)
+    }
+
     /// The number that the account's next operation in `lane` must have.
     #[must_use]
     pub fn next_sequence(&self, account: &AccountId, lane: u16) -> u64 {

@@ -37,6 +37,8 @@ pub(super) struct Claim {
     asked: Option<Asked>,
     statement: Option<Statement>,
     oracle: Option<OracleClaim>,
+    /// It happens each time that it is ordered.
+    is_repeatable: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -136,6 +138,7 @@ impl Unpaid {
             asked,
             statement,
             oracle: self.oracles.claim(body, is_sure, market)?,
+            is_repeatable: room == Room::Keeping || matches!(body, Body::ExpirePage { .. }),
         }))
     }
 
@@ -150,6 +153,10 @@ impl Unpaid {
             self.oracles.add(claim);
         }
         self.pending.insert(id, claim);
+    }
+
+    pub(super) fn is_repeatable(&self, id: &TransactionId) -> bool {
+        self.pending.get(id).is_some_and(|it| it.is_repeatable)
     }
 
     pub(super) fn remove(&mut self, id: &TransactionId) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_crossing::{AtomicId, AtomicStatus, Outcome, ProveError, Sealed};
+use quorate_crossing::{AtomicId, AtomicStatus, Outcome, ProveError, Sealed, Suspended};
 use quorate_ledger::bundle_for;
 use quorate_ledger::duties::epochs;
 use quorate_rpc::crossing::v1::cross_shard_service_server::{
@@ -12,10 +12,10 @@ use quorate_rpc::crossing::v1::cross_shard_service_server::{
 use quorate_rpc::crossing::v1::{
     AtomicStatus as Status, Channel, GetAtomicRequest, GetAtomicResponse, GetBundleRequest,
     GetBundleResponse, GetChannelsRequest, GetChannelsResponse, GetSupplyRequest,
-    GetSupplyResponse,
+    GetSupplyResponse, GetSuspendedRequest, GetSuspendedResponse, Suspended as SuspendedMessage,
 };
 use quorate_rpc::{Fault, fixed_bytes};
-use quorate_types::{Encode, Hash32, ShardId, StateKey};
+use quorate_types::{AccountId, Encode, Hash32, ShardId, StateKey};
 use tonic::{Request, Response};
 
 use super::ledger::QUERY_MESSAGE_BYTES_MAX;
@@ -148,6 +148,33 @@ impl<V: LedgerView> CrossShardService for CrossShardApi<V> {
             voted,
             entry: entry.map(Bytes::from).unwrap_or_default(),
             proof: Some((&proof).into()),
+            certificate: Some(self.view.certified(&state.certificate)),
+        }))
+    }
+
+    async fn get_suspended(
+        &self,
+        request: Request<GetSuspendedRequest>,
+    ) -> Result<Response<GetSuspendedResponse>, tonic::Status> {
+        let account = fixed_bytes(&request.get_ref().account_id, "account_id");
+        let account = AccountId(account.map_err(Fault::from)?);
+        let state = self.state().await?;
+        let mut suspended = Vec::new();
+        for asset in state.snapshot.rules().assets() {
+            let place = Suspended::key(account, asset);
+            let (Some(entry), proof) = state.snapshot.prove(&StateKey::Crossing(place)) else {
+                continue;
+            };
+            let kept = Suspended::from_entry(&place, &entry).map_err(|error| internal(&error))?;
+            suspended.push(SuspendedMessage {
+                asset: Some(asset.0),
+                atoms: kept.0.to_string(),
+                entry: entry.into(),
+                proof: Some((&proof).into()),
+            });
+        }
+        Ok(Response::new(GetSuspendedResponse {
+            suspended,
             certificate: Some(self.view.certified(&state.certificate)),
         }))
     }

@@ -130,10 +130,9 @@ async fn entry<V: LedgerView>(
     height: Option<Height>,
 ) -> Result<ProofBundle, Fault> {
     let refused = |why| Fault::invalid_field("entry_key", why);
-    if view.facts().execution != Execution::Market {
-        return Err(refused("this chain runs no market"));
-    }
-    let found = view.entry(key, height).await?;
+    let market = view.market();
+    let market = market.ok_or_else(|| refused("this chain runs no market"))?;
+    let found = market.entry(key, height).await?;
     let certificate = found.certificate.ok_or_else(uncertified)?;
     let absent = match key {
         EntryKey::Ethereum => "the market has no vault on Ethereum",

@@ -15,9 +15,9 @@ use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_rpc::Fault;
 use quorate_sync::Term;
 use quorate_types::{
-    AccountId, Certificate, ChainId, EntryKey, Epoch, EpochProof, Execution, Header, Height,
-    Losses, MerkleProof, Receipt, Round, RulesNumber, ShardId, Sitting, StateKey, StateProof,
-    ThresholdKey, TransactionId,
+    AccountId, Certificate, ChainId, Epoch, EpochProof, Execution, Header, Height, Losses,
+    MerkleProof, Receipt, Round, RulesNumber, ShardId, Sitting, StateKey, StateProof, ThresholdKey,
+    TransactionId,
 };
 use tokio::sync::watch;
 
@@ -172,7 +172,7 @@ pub struct CertifiedState {
 pub enum TransactionStatus {
     /// Nothing, or no longer anything.
     Unknown,
-    /// It waits for a block, or its block waits to be ordered.
+    /// It waits for a block, or its block waits to be ordered; whatever became of an earlier try.
     Pending,
     /// It was executed.
     Executed(Box<OutcomeView>),
@@ -210,15 +210,6 @@ pub trait LedgerView: Send + Sync + 'static {
         id: AccountId,
         height: Option<Height>,
     ) -> impl Future<Output = Result<AccountView, ViewError>> + Send;
-
-    /// The same of an entry of a market.
-    fn entry(
-        &self,
-        _key: EntryKey,
-        _height: Option<Height>,
-    ) -> impl Future<Output = Result<AccountView, ViewError>> + Send {
-        async { Err(ViewError::NotReady) }
-    }
 
     /// What is known of a transaction.
     fn outcome(

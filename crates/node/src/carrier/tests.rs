@@ -10,7 +10,8 @@ use quorate_rpc::crossing::v1::cross_shard_service_server::{
 };
 use quorate_rpc::crossing::v1::{
     GetAtomicRequest, GetAtomicResponse, GetBundleRequest, GetBundleResponse, GetChannelsRequest,
-    GetChannelsResponse, GetSupplyRequest, GetSupplyResponse,
+    GetChannelsResponse, GetSupplyRequest, GetSupplyResponse, GetSuspendedRequest,
+    GetSuspendedResponse,
 };
 use quorate_types::{
     BlockId, Body, Certificate, ChainId, CommitteeHash, Decode, Encode, Epoch, EpochProof,
@@ -140,6 +141,13 @@ impl CrossShardService for Other {
         &self,
         _: Request<GetAtomicRequest>,
     ) -> Result<Response<GetAtomicResponse>, Status> {
+        Err(Status::unimplemented("nobody asks"))
+    }
+
+    async fn get_suspended(
+        &self,
+        _: Request<GetSuspendedRequest>,
+    ) -> Result<Response<GetSuspendedResponse>, Status> {
         Err(Status::unimplemented("nobody asks"))
     }
 

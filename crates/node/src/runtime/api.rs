@@ -11,15 +11,15 @@ use quorate_ledger::duties;
 use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_sync::Term;
 use quorate_types::{
-    AccountId, Certificate, Consent, EntryKey, Epoch, EpochProof, Execution, Header, Height,
-    MerkleProof, Outcome, Receipt, RulesNumber, Sitting, StateKey, Subtrees, TransactionId,
+    AccountId, Certificate, Consent, Epoch, EpochProof, Execution, Header, Height, MerkleProof,
+    Outcome, Receipt, RulesNumber, Sitting, StateKey, Subtrees, TransactionId,
 };
 use tokio::sync::{Notify, watch};
 
 use super::archive::withdrawals;
 use super::error::NodeError;
 use super::lanes::Lane;
-use super::market::MarketDoor;
+use super::market::{MarketDoor, Pending};
 use super::shared::Shared;
 use crate::api::{
     AccountView, CertifiedState, Facts, Head, LedgerView, MarketView, OutcomeView, RandomView,
@@ -215,13 +215,6 @@ impl LedgerView for Service {
         .await
     }
 
-    async fn entry(&self, key: EntryKey, height: Option<Height>) -> Result<AccountView, ViewError> {
-        self.read(Lane::Reads, move |shared| {
-            state_value(shared, &StateKey::Market(key), height)
-        })
-        .await
-    }
-
     async fn outcome(&self, id: TransactionId) -> Result<TransactionStatus, ViewError> {
         self.read(Lane::Reads, move |shared| outcome(shared, &id))
             .await
@@ -307,12 +300,31 @@ pub(super) fn receipts(shared: &Shared, height: Height) -> Result<Arc<Vec<Receip
     }
 }
 
+/// Of a transaction that waits here, a receipt may be of an earlier time, or of a liar's copy. Only that it has happened, if it does so
+/// once at most, is the answer already.
 fn outcome(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus, ViewError> {
+    let Some(pending) = shared.pending(id) else {
+        return executed(shared, id);
+    };
+    if pending == Pending::Once {
+        let found = kept_outcome(shared, id)?;
+        if is_applied(&found) {
+            return Ok(found);
+        }
+    }
+    Ok(TransactionStatus::Pending)
+}
+
+fn is_applied(status: &TransactionStatus) -> bool {
+    matches!(status, TransactionStatus::Executed(found)
+        if !matches!(found.receipt.outcome, Outcome::Rejected { .. }))
+}
+
+/// What the receipts say, those of withdrawals too, which outlive the others.
+fn executed(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus, ViewError> {
     let kept = kept_outcome(shared, id);
     // A refusal may be that of the same transaction, ordered again.
-    let is_applied = matches!(&kept, Ok(TransactionStatus::Executed(found))
-        if !matches!(found.receipt.outcome, Outcome::Rejected { .. }));
-    if is_applied || shared.market.is_none() {
+    if kept.as_ref().is_ok_and(is_applied) || shared.market.is_none() {
         return kept;
     }
     let Some(withdrawal) = withdrawals::of(&shared.tables, id)? else {
@@ -328,18 +340,7 @@ fn outcome(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus, Vie
 
 /// What the receipts say that are not pruned.
 fn kept_outcome(shared: &Shared, id: &TransactionId) -> Result<TransactionStatus, ViewError> {
-    let mut found = shared.archive.outcome(id)?;
-    if found.is_none() {
-        // It may be executed right now, and be neither pending nor stored for a moment.
-        let turn = shared.turn();
-        if shared.is_pending(id) {
-            return Ok(TransactionStatus::Pending);
-        }
-        // Execution does not wait for the disk on a client's behalf.
-        drop(turn);
-        found = shared.archive.outcome(id)?;
-    }
-    let Some((height, index)) = found else {
+    let Some((height, index)) = shared.archive.outcome(id)? else {
         return Ok(TransactionStatus::Unknown);
     };
     let receipts = receipts(shared, height)?;

@@ -43,6 +43,15 @@ impl MarketDesk {
     }
 }
 
+/// A transaction that waits here.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pending {
+    /// It happens once at most.
+    Once,
+    /// It happens each time that it is ordered.
+    Repeatable,
+}
+
 impl Shared {
     /// Follows the ledger with what is pending.
     pub(crate) fn settle(&self, commit: &Commit, execution: &Execution) {
@@ -59,9 +68,14 @@ impl Shared {
             .settle(commit, execution);
     }
 
-    /// Whether a transaction waits here.
-    pub(crate) fn is_pending(&self, id: &TransactionId) -> bool {
-        match (&self.market, &self.beacon) {
+    /// Whether a transaction waits here. If it has waited and does not any more, the archive has its receipt.
+    pub(crate) fn pending(&self, id: &TransactionId) -> Option<Pending> {
+        // While it is executed it is neither pending nor stored for a moment.
+        let _turn = self.turn();
+        let is_pending = match (&self.market, &self.beacon) {
+            (Some(desk), _) if desk.admission().is_repeatable(id) => {
+                return Some(Pending::Repeatable);
+            }
             (Some(desk), _) => desk.admission().is_pending(id),
             (None, Some(desk)) => desk.admission().is_pending(id),
             (None, None) => self
@@ -69,7 +83,8 @@ impl Shared {
                 .lock()
                 .expect("no thread panics while it holds the admission")
                 .is_pending(id),
-        }
+        };
+        is_pending.then_some(Pending::Once)
     }
 
     /// Whether there is a receipt of a market's operation. That of a withdrawal outlives the others.

@@ -36,6 +36,8 @@ messages! {
     crate::generated::quorate::crossing::v1::GetChannelsResponse,
     crate::generated::quorate::crossing::v1::GetSupplyRequest,
     crate::generated::quorate::crossing::v1::GetSupplyResponse,
+    crate::generated::quorate::crossing::v1::GetSuspendedRequest,
+    crate::generated::quorate::crossing::v1::GetSuspendedResponse,
     crate::generated::quorate::ledger::v1::GetAccountRequest,
     crate::generated::quorate::ledger::v1::GetAccountResponse,
     crate::generated::quorate::ledger::v1::GetCertificateRequest,

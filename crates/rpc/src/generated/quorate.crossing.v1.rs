@@ -90,6 +90,39 @@ pub struct GetAtomicResponse {
     #[prost(message, optional, tag = "5")]
     pub certificate: ::core::option::Option<super::super::types::v1::Certificate>,
 }
+/// Request of GetSuspended.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetSuspendedRequest {
+    /// The account's id, 32 bytes.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub account_id: ::prost::bytes::Bytes,
+}
+/// Response of GetSuspended.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetSuspendedResponse {
+    /// One for each asset of which something is kept, ascending by asset; at most 256. Nothing proves that these are all.
+    #[prost(message, repeated, tag = "1")]
+    pub suspended: ::prost::alloc::vec::Vec<Suspended>,
+    /// The certificate of the height.
+    #[prost(message, optional, tag = "2")]
+    pub certificate: ::core::option::Option<super::super::types::v1::Certificate>,
+}
+/// What is kept of one asset.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Suspended {
+    /// The asset.
+    #[prost(uint32, optional, tag = "1")]
+    pub asset: ::core::option::Option<u32>,
+    /// How many atoms, in decimal digits.
+    #[prost(string, tag = "2")]
+    pub atoms: ::prost::alloc::string::String,
+    /// Canonical entry of the state tree, which says the same.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub entry: ::prost::bytes::Bytes,
+    /// Proof of the entry under the header's `state_root`.
+    #[prost(message, optional, tag = "4")]
+    pub proof: ::core::option::Option<super::super::types::v1::StateProof>,
+}
 /// Request of GetSupply.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetSupplyRequest {}
@@ -211,6 +244,19 @@ pub mod cross_shard_service_client {
                 request.into_request(),
             )
         }
+        /// What has come for an account that is not open, and is kept until it is.
+        pub fn get_suspended(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetSuspendedRequest>,
+        ) -> impl Future<
+            Output = Result<tonic::Response<super::GetSuspendedResponse>, tonic::Status>,
+        > {
+            client::unary(
+                &mut self.0,
+                "/quorate.crossing.v1.CrossShardService/GetSuspended",
+                request.into_request(),
+            )
+        }
         /// The shard's conservation line: what it has of each asset, what it sent and what it received.
         pub fn get_supply(
             &mut self,
@@ -251,6 +297,11 @@ pub mod cross_shard_service_server {
             &self,
             request: tonic::Request<super::GetAtomicRequest>,
         ) -> Result<tonic::Response<super::GetAtomicResponse>, tonic::Status>;
+        /// What has come for an account that is not open, and is kept until it is.
+        async fn get_suspended(
+            &self,
+            request: tonic::Request<super::GetSuspendedRequest>,
+        ) -> Result<tonic::Response<super::GetSuspendedResponse>, tonic::Status>;
         /// The shard's conservation line: what it has of each asset, what it sent and what it received.
         async fn get_supply(
             &self,
@@ -317,6 +368,14 @@ pub mod cross_shard_service_server {
                     server::Method::new(|request| Box::pin(async move {
                         service
                             .get_atomic(server::read(request)?)
+                            .await
+                            .map(server::unary)
+                    }))
+                }
+                "/quorate.crossing.v1.CrossShardService/GetSuspended" => {
+                    server::Method::new(|request| Box::pin(async move {
+                        service
+                            .get_suspended(server::read(request)?)
                             .await
                             .map(server::unary)
                     }))

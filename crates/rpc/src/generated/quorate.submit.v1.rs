@@ -81,7 +81,8 @@ pub mod get_outcome_response {
     /// What is known.
     #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum Status {
-        /// It waits in this node's pool or in a block that is not ordered yet.
+        /// It waits in this node's pool or in a block that is not ordered yet, though an earlier try or a copy of it may have been
+        /// rejected.
         #[prost(message, tag = "1")]
         Pending(super::Pending),
         /// It was ordered.
@@ -139,8 +140,8 @@ pub mod submit_service_client {
     /// Takes transactions and tells what became of them.
     ///
     /// A transaction is named by its own hash, so submitting it again is harmless: it happens at most once. Only what anybody may ask
-    /// of a market, such as a mark, happens again, and the answer may then be the receipt of an earlier time: let each differ in
-    /// `valid_until_round`. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
+    /// of a market, such as a mark, happens again. Of several receipts under one id the answer is the newest that says it happened,
+    /// if there is one. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
     ///
     /// An answer with an outcome of a market may have up to 64 MiB: clients that are to read any have to allow it.
     #[derive(Clone, Debug)]
@@ -215,8 +216,8 @@ pub mod submit_service_server {
     /// Takes transactions and tells what became of them.
     ///
     /// A transaction is named by its own hash, so submitting it again is harmless: it happens at most once. Only what anybody may ask
-    /// of a market, such as a mark, happens again, and the answer may then be the receipt of an earlier time: let each differ in
-    /// `valid_until_round`. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
+    /// of a market, such as a mark, happens again. Of several receipts under one id the answer is the newest that says it happened,
+    /// if there is one. Backpressure is RESOURCE_EXHAUSTED with RetryInfo.
     ///
     /// An answer with an outcome of a market may have up to 64 MiB: clients that are to read any have to allow it.
     #[tonic::async_trait]

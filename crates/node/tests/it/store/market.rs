@@ -183,6 +183,13 @@ async fn a_market_is_proved_restarted_and_joined() {
     }
     look_around(&market, &seats[1]).await;
 
+    // What anybody may ask for happens again under its id, and is answered with its own receipt.
+    let account = market.keys.account(0);
+    let mark = market.keys.sign(&[], Body::Mark { account });
+    let first = market.apply(&seats[0], &mark).await.outcome.unwrap();
+    let second = market.apply(&seats[0], &mark).await.outcome.unwrap();
+    assert!(first.height < second.height, "both at {}", first.height);
+
     // Far more than there is margin for costs no block.
     let hopeless = market.trade(2, 100_000);
     let refused = send(&seats[0], &hopeless, WaitFor::Accepted).await;

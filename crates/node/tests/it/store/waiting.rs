@@ -3,8 +3,9 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
 use quorate_store::tables::{Batch, Table};
-use quorate_types::Execution;
+use quorate_types::{Execution, Outcome, Receipt};
 
 use super::committee::{Committee, stop_all, until, until_settled};
 use super::database::tables_in;
@@ -105,6 +106,16 @@ async fn what_goes_on_without_admission_is_verified_when_it_is_executed() {
     assert_eq!(members[0].header(height).await, header);
     // The forgery has used no number.
     members[0].submit(committee.transfer(2)).await.unwrap_err();
+
+    // Its receipt has the id of the transaction itself, and is no answer to who hands that in.
+    let request = SubmitTransactionRequest {
+        transaction: committee.transfer(1),
+        wait: WaitFor::Committed.into(),
+    };
+    let answer = members[0].submit.clone().submit_transaction(request).await;
+    let receipt = answer.unwrap().into_inner().outcome.unwrap().receipt;
+    let outcome = Receipt::try_from(&receipt.unwrap()).unwrap().outcome;
+    assert!(matches!(outcome, Outcome::Applied { .. }), "{outcome:?}");
     stop_all(members).await;
 }
 
