@@ -145,5 +145,11 @@ mod tests {
         let (verdict, rest) = text.split_once('\n').unwrap();
         assert!(verdict.starts_with("MUST HOLD"), "{text}");
         assert!(rest.starts_with("Mind: the account is called"), "{text}");
+        // Nor do the others speak of whether it may be called.
+        for verdict in ["must_breach", "open"] {
+            facts.verdict = verdict;
+            let text = facts.text();
+            assert!(!text.lines().next().unwrap().contains("call"), "{text}");
+        }
     }
 }

@@ -10,7 +10,8 @@ use serde::Serialize;
 
 use crate::failure::{Failure, Kind, OrFail};
 use crate::shards::{Shards, connect, given_for};
-use crate::supply::SupplyLine;
+use crate::supply::{Certified, SupplyLine};
+use crate::time::time_of;
 
 /// How often a shard is asked for a newer line than one that others are ahead of.
 const NEWER_MAX: usize = 50;
@@ -29,6 +30,7 @@ pub struct Audited {
 struct AuditedShard {
     shard: u32,
     height: u64,
+    timestamp_ms: u64,
 }
 
 #[derive(Debug, Serialize)]
@@ -70,9 +72,9 @@ impl<'a> Auditor<'a> {
 
     /// Asks each shard for its line, again where one is behind what others have received of it, and adds up.
     pub async fn audit(&mut self) -> Result<Audited, Failure> {
-        let mut supplies = Vec::new();
+        let mut lines = Vec::new();
         for shard in self.endpoints.keys() {
-            supplies.push(self.ask(*shard, 0).await?);
+            lines.push(self.ask(*shard, 0).await?);
         }
         for _ in 0..NEWER_MAX {
             // No sender is too late for having sent nothing.
@@ -82,28 +84,29 @@ impl<'a> Auditor<'a> {
                     received: 1..,
                     ..
                 },
-            ) = audit(&supplies)
+            ) = audit(&supplies(&lines))
             else {
-                return judge(self.shards, &supplies);
+                return judge(self.shards, &lines);
             };
-            let known = supplies.iter_mut().find(|supply| supply.shard == from);
+            let known = lines.iter_mut().find(|line| line.supply.shard == from);
             let known = known.expect("a cut is between two of the lines");
-            *known = self.covering(known, cut).await?;
+            *known = self.covering(&known.supply, cut).await?;
         }
         let error = anyhow!("money moves faster than the shards' lines are fetched: try again");
         Err(Failure::new(Kind::Incomplete, error))
     }
 
     /// A newer line of a sender, which covers what another shard has received of it. Its endpoints take turns: one may be behind.
-    async fn covering(&mut self, old: &Supply, cut: AuditError) -> Result<Supply, Failure> {
+    async fn covering(&mut self, old: &Supply, cut: AuditError) -> Result<Certified, Failure> {
         let (sender, mut went_on) = (old.shard, false);
         for turn in 0..NEWER_MAX {
             // At once at first: on a busy network each pause leaves the other lines behind.
-            let supply = self.ask(sender, turn).await?;
+            let line = self.ask(sender, turn).await?;
+            let supply = &line.supply;
             if supply.height > old.height {
                 if matches!(cut, AuditError::Cut { to, asset, received, .. } if supply.covers(to, asset, received))
                 {
-                    return Ok(supply);
+                    return Ok(line);
                 }
                 went_on = true;
             }
@@ -119,7 +122,7 @@ impl<'a> Auditor<'a> {
     }
 
     /// The line of the first endpoint that has a certified one, going round from the one numbered `turn`.
-    async fn ask(&mut self, shard: ShardId, turn: usize) -> Result<Supply, Failure> {
+    async fn ask(&mut self, shard: ShardId, turn: usize) -> Result<Certified, Failure> {
         let endpoints = &self.endpoints[&shard];
         let mut failed = None;
         let (before, from) = endpoints.split_at(turn % endpoints.len().max(1));
@@ -149,9 +152,14 @@ pub fn is_verdict<T>(outcome: &Result<T, Failure>) -> bool {
     failure.is_none_or(|failure| failure.kind() == Kind::Unbalanced)
 }
 
+fn supplies(lines: &[Certified]) -> Vec<Supply> {
+    lines.iter().map(|line| line.supply.clone()).collect()
+}
+
 /// Adds up verified lines, and compares them with what genesis handed out.
-pub fn judge(shards: &Shards, lines: &[Supply]) -> Result<Audited, Failure> {
-    let global = audit(lines).or_fail(Kind::Unbalanced)?;
+pub fn judge(shards: &Shards, certified: &[Certified]) -> Result<Audited, Failure> {
+    let lines = supplies(certified);
+    let global = audit(&lines).or_fail(Kind::Unbalanced)?;
     let is_market = |shard: &ShardId| shards.network.markets().any(|market| market == *shard);
     let most = shards.network.supplies_most();
     for (asset, found) in &global.assets {
@@ -194,9 +202,10 @@ pub fn judge(shards: &Shards, lines: &[Supply]) -> Result<Audited, Failure> {
             supply: found.supply.to_string(),
         });
     }
-    let shards_found = lines.iter().map(|line| AuditedShard {
-        shard: line.shard.0,
-        height: line.height.0,
+    let shards_found = certified.iter().map(|line| AuditedShard {
+        shard: line.supply.shard.0,
+        height: line.supply.height.0,
+        timestamp_ms: line.timestamp_ms,
     });
     Ok(Audited {
         network: shards.network.id().to_hex(),
@@ -211,8 +220,10 @@ impl Audited {
         let mut text = format!("network       {}\n", self.network);
         for shard in &self.shards {
             text.push_str(&format!(
-                "shard {:<7} certified at height {}\n",
-                shard.shard, shard.height
+                "shard {:<7} certified at height {}: {}\n",
+                shard.shard,
+                shard.height,
+                time_of(shard.timestamp_ms)
             ));
         }
         for asset in &self.assets {

@@ -21,8 +21,8 @@ use quorate_rpc::submit::v1::GetOutcomeRequest;
 use quorate_rpc::submit::v1::get_outcome_response::Status as Known;
 use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 use quorate_rpc::types::v1::{Certificate, TransactionOutcome};
-use quorate_rpc::{ErrorReason, OUTCOME_BYTES_MAX, reason_of};
-use quorate_types::{AccountId, Height, RandomRound, TransactionId};
+use quorate_rpc::{ErrorReason, OUTCOME_BYTES_MAX, reason_of, rejection_of};
+use quorate_types::{AccountId, Height, RandomRound, RejectCode, TransactionId};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 
@@ -272,9 +272,11 @@ impl Client {
             None if is_late(status) => "nothing in time".to_owned(),
             None => format!("{:?}", status.code()),
         };
+        let code = rejection_of(status).map(|code| format!(" {}", cited(code)));
+        let code = code.unwrap_or_default();
         let story = match status.message() {
             "" | TIMED_OUT => format!("{name}{advice}"),
-            message => format!("{name}: {message}{advice}"),
+            message => format!("{name}: {message}{code}{advice}"),
         };
         Failure::new(kind, anyhow!("{} answers {story}", self.endpoint))
     }
@@ -289,6 +291,11 @@ impl Client {
 /// Whether the transport gave up here, since nothing came in time.
 fn is_late(status: &Status) -> bool {
     status.code() == Code::Cancelled && status.message() == TIMED_OUT
+}
+
+/// A rejection's name and number, by which the manual knows it.
+pub fn cited(code: RejectCode) -> String {
+    format!("({}, {})", code.name(), code.number())
 }
 
 /// Whether a validator said that it did not take a transaction. After any other error it may still happen.

@@ -48,6 +48,7 @@ pub async fn look(
         return Ok((None, sitting));
     }
     let term = Term::from_bytes(&answer.term).or_fail(Kind::Unverified)?;
+    trust.require_own(term.certificate.header.chain)?;
     term.verify(&trust.root)
         .context("do not trust this endpoint")
         .or_fail(Kind::Unverified)?;

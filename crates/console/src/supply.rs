@@ -33,6 +33,14 @@ pub struct SupplyLine {
     proof: Vec<u8>,
 }
 
+/// What a line proves.
+pub struct Certified {
+    /// The line.
+    pub supply: Supply,
+    /// The time of its height.
+    pub timestamp_ms: u64,
+}
+
 impl SupplyLine {
     /// Asks a validator of a shard.
     pub async fn fetch(client: &Client, shard: ShardId) -> Result<Self, Failure> {
@@ -54,7 +62,7 @@ impl SupplyLine {
     }
 
     /// Checks the certificate under the shard's key, the path, and that the line adds up in itself.
-    pub fn verify(&self, shards: &Shards) -> Result<Supply, Failure> {
+    pub fn verify(&self, shards: &Shards) -> Result<Certified, Failure> {
         let shard = ShardId(self.shard);
         let key = shards.key(shard)?;
         let header = key.verify_bytes(&self.certificate, &self.vouched);
@@ -80,7 +88,10 @@ impl SupplyLine {
             return Err(Failure::new(Kind::Unbalanced, error));
         }
         supply.check().or_fail(Kind::Unbalanced)?;
-        Ok(supply)
+        Ok(Certified {
+            supply,
+            timestamp_ms: header.timestamp_ms,
+        })
     }
 
     /// Where a directory of lines has a shard's.

@@ -178,11 +178,17 @@ impl Trust {
     /// As [`Trust::verify`], for what is to hold of this very chain: a beacon's key verifies the certificates of its shards too.
     pub fn verify_own(&self, certificate: Option<&Certificate>) -> Result<VerifiedHeader, Failure> {
         let header = self.verify(certificate)?;
-        let (expected, found) = (self.key.chain(), header.header().chain);
+        self.require_own(header.header().chain)?;
+        Ok(header)
+    }
+
+    /// Requires that an answer is of this very chain.
+    pub(crate) fn require_own(&self, found: ChainId) -> Result<(), Failure> {
+        let expected = self.key.chain();
         if found != expected {
             return Err(self.unverified(LightError::WrongChain { expected, found }));
         }
-        Ok(header)
+        Ok(())
     }
 
     /// The failure for a certificate that does not verify, which after a mix-up says whose word the key is.

@@ -102,7 +102,10 @@ pub fn parse(text: &[u8], path: &Path) -> Result<Genesis, GenesisFileError> {
         Ok(Pinned { .. }) => GenesisFileError::Pin {
             path: path.to_owned(),
         },
-        Err(_) => refused(error),
+        Err(_) => GenesisFileError::Foreign {
+            path: path.to_owned(),
+            source: error,
+        },
     })?;
     if version != VERSION {
         return Err(GenesisFileError::Version {

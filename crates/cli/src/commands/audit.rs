@@ -3,9 +3,9 @@
 use quorate_console::audit::{Audited, Auditor, is_verdict, judge};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::shards::Shards;
-use quorate_console::supply::SupplyLine;
+use quorate_console::supply::{Certified, SupplyLine};
 use quorate_console::{output, tell};
-use quorate_crossing::{AuditError, Supply};
+use quorate_crossing::AuditError;
 
 use crate::args::AuditArgs;
 
@@ -39,11 +39,12 @@ pub(crate) async fn run(args: AuditArgs, json: bool) -> Result<(), Failure> {
 }
 
 /// Files cannot be asked for a newer line, which alone tells a sender that is behind from money that was made.
-fn with_ages(failure: Failure, lines: &[Supply]) -> Failure {
+fn with_ages(failure: Failure, lines: &[Certified]) -> Failure {
     let Some(&AuditError::Cut { from, .. }) = failure.cause() else {
         return failure;
     };
-    let Some(sender) = lines.iter().find(|line| line.shard == from) else {
+    let mut supplies = lines.iter().map(|line| &line.supply);
+    let Some(sender) = supplies.find(|line| line.shard == from) else {
         return failure;
     };
     failure.advise(format!(

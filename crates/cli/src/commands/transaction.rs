@@ -36,8 +36,8 @@ use crate::owner::NOBODYS;
 use effects::ShownFee;
 pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 pub(crate) use events::ShownEvent;
-use handed::rejected;
 pub(crate) use handed::{Handed, Signed};
+use handed::{may_be_of_a_copy, rejected};
 pub(crate) use rejection::{MARKET_LACKS, is_rejected_with};
 pub(crate) use standing::Standing;
 pub(crate) use witnesses::Witnesses;
@@ -108,12 +108,12 @@ impl Shown {
 
     /// The failure of somebody who has asked after it, and may pay anew on this answer.
     fn rejected(&self, id: &TransactionId, code: RejectCode) -> Failure {
-        use RejectCode::{BadEncoding, BadSequence, KeyScope};
         let whose = match self.verified {
             true => format!("certified, trusting {}", self.trusted),
             false => "not certified yet, and only this validator's word".to_owned(),
         };
-        let is_final = self.verified && !matches!(code, BadEncoding | BadSequence | KeyScope);
+        // An id does not tell whether it is an operation's.
+        let is_final = self.verified && !may_be_of_a_copy(code, false);
         let doubt = match is_final {
             true => "",
             false => {

@@ -190,13 +190,18 @@ impl Facts {
     }
 
     fn meaning(&self) -> &'static str {
+        let is_called = self.status.as_ref().is_some_and(ShownStatus::is_called);
         match self.verdict {
             "must_hold" => {
                 "MUST HOLD: every pending operation succeeds, in every order, and with any of them left out."
             }
+            "must_breach" if is_called => {
+                "MUST BREACH: no order of what is certified brings the account to maintenance margin."
+            }
             "must_breach" => {
                 "MUST BREACH: no order of what is certified brings the account to maintenance margin; it may be called."
             }
+            _ if is_called => "OPEN: initial margin is not assured in every order.",
             _ => "OPEN: initial margin is not assured in every order, and no call is allowed.",
         }
     }

@@ -370,6 +370,22 @@ async fn a_chain_goes_on_with_another_committee() {
             );
         }
     }
+    // An honest validator is not blamed for the genesis file of another chain.
+    let mut foreign = genesis_file::read(genesis.as_ref()).unwrap();
+    foreign.name.push('2');
+    let file = committee.path("foreign.json");
+    genesis_file::write_new(&foreign, &file).unwrap();
+    let (endpoint, file) = (committee.public(0), file.to_str().unwrap());
+    let refused = finished(&[
+        "epoch",
+        "status",
+        "--endpoint",
+        &endpoint,
+        "--genesis",
+        file,
+    ]);
+    let story = String::from_utf8_lossy(&refused.stderr);
+    assert!(story.contains("of different chains"), "{story}");
     let (one, other) = (
         committee.certificates(0, after + 20).await,
         committee.certificates(2, after + 20).await,

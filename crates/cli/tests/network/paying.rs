@@ -113,6 +113,7 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
         assert_eq!(code, Some(10), "{told}");
         let balance = format!("has 7 atoms of asset 0 free, and is to pay {amount}");
         assert!(told.contains(&balance), "{told}");
+        assert!(told.contains("(InsufficientFree, 2005)"), "{told}");
         assert_eq!(told.contains("besides the fee"), lacks_fees, "{told}");
     }
 

@@ -262,6 +262,8 @@ async fn money_crosses_whoever_is_killed() {
     assert!(audited.status.success(), "{story}");
     let audited: Value = serde_json::from_slice(&audited.stdout).unwrap();
     assert_eq!(audited["assets"][0]["supply"], (FUNDS * 8).to_string());
+    let time = audited["shards"][0]["timestamp_ms"].as_u64();
+    assert!(time.unwrap() > 0, "{audited}");
 
     // The same from files, and not from files that were touched.
     let offline = [&audit[..], &["--lines", &folder]].concat();

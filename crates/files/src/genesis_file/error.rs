@@ -39,7 +39,18 @@ pub enum GenesisFileError {
         /// The file.
         path: PathBuf,
     },
-    /// The text is no JSON, or not the fields that belong there. The source says line and column.
+    /// The text is no JSON, or has no version.
+    #[error(
+        "{} is no genesis file, or is cut short ({source}): that is the JSON which `quorate genesis new` writes",
+        path.display()
+    )]
+    Foreign {
+        /// The file.
+        path: PathBuf,
+        /// Where and what.
+        source: serde_json::Error,
+    },
+    /// The text has not the fields that belong there. The source says line and column.
     #[error("{}: {source}", path.display())]
     Json {
         /// The file.

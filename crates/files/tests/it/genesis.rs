@@ -125,8 +125,6 @@ fn other_text_is_refused_with_line_and_column() {
             "64 hexadecimal digits",
         ),
         (changed("\"ledger\"", "\"magic\""), "unknown variant"),
-        (genesis_file::to_text(&genesis())[..400].to_owned(), "EOF"),
-        ("[]".to_owned(), "line 1"),
     ] {
         match parse(&text) {
             Err(GenesisFileError::Json { source, .. }) => {
@@ -137,6 +135,12 @@ fn other_text_is_refused_with_line_and_column() {
             }
             other => panic!("{expected}: {other:?}"),
         }
+    }
+    let whole = genesis_file::to_text(&genesis());
+    for text in [&whole[..400], "[]", "{}", "data_dir = 'data'"] {
+        let story = parse(text).unwrap_err().to_string();
+        assert!(story.contains("is no genesis file"), "{story}");
+        assert!(story.contains("line "), "{story}");
     }
     let newer = parse(&changed(
         "\"version\": 1",

@@ -28,6 +28,11 @@ impl ShownStatus {
         }
     }
 
+    /// Whether it is called, or being liquidated.
+    pub(crate) const fn is_called(&self) -> bool {
+        self.liquidation_round.is_some()
+    }
+
     fn owes(&self) -> bool {
         self.debt_atoms != "0"
     }

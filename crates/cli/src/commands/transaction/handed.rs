@@ -7,7 +7,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::anyhow;
-use quorate_console::client::{Client, DEADLINE, was_refused, within};
+use quorate_console::client::{Client, DEADLINE, cited, was_refused, within};
 use quorate_console::failure::{Failure, Kind};
 use quorate_console::shell;
 use quorate_console::tell;
@@ -244,13 +244,7 @@ impl Handed<'_> {
     /// The failure for a receipt with this code.
     pub(super) fn rejected(&self, height: u64, code: RejectCode) -> Failure {
         let failure = rejected(&self.signed.id, height, code);
-        // A transaction's id is also that of its bare bytes, and of a copy that names another key. Any can be ordered too early, or twice.
-        let may_be_of_a_copy = match code {
-            RejectCode::KeyScope | RejectCode::BadEncoding => !self.signed.is_operation,
-            RejectCode::BadSequence => true,
-            _ => failure.kind() == Kind::InDoubt,
-        };
-        let failure = if may_be_of_a_copy {
+        let failure = if may_be_of_a_copy(code, self.signed.is_operation) {
             self.in_doubt(failure)
         } else {
             failure
@@ -290,10 +284,20 @@ impl Handed<'_> {
     }
 }
 
+/// Whether what has a receipt with this code may happen all the same. A transaction's id is also that of its bare bytes, and of a copy
+/// that names another key; an operation's is not. Any can be ordered too early, or twice.
+pub(super) const fn may_be_of_a_copy(code: RejectCode, is_operation: bool) -> bool {
+    match code {
+        RejectCode::KeyScope | RejectCode::BadEncoding => !is_operation,
+        RejectCode::BadSequence | RejectCode::BadSignature | RejectCode::FalseBlock => true,
+        _ => false,
+    }
+}
+
 /// What a receipt with this code says. An id covers no signature, so a lying validator can order a spoilt copy, which uses up no number.
 pub(super) fn rejected(id: &TransactionId, height: u64, code: RejectCode) -> Failure {
-    let name = code.name();
-    let error = anyhow!("transaction {id} was rejected at height {height}: {code} ({name})");
+    let cited = cited(code);
+    let error = anyhow!("transaction {id} was rejected at height {height}: {code} {cited}");
     if !matches!(code, RejectCode::BadSignature | RejectCode::FalseBlock) {
         return Failure::new(Kind::Rejected, error);
     }

@@ -77,7 +77,7 @@ impl Visits {
             let certificates_verified = check::run_opaque(market, committee.members()).await?;
             let client = Client::connect(&market.validators[0].public_url()).await?;
             let line = SupplyLine::fetch(&client, shard).await?.verify(shards)?;
-            let flows = line.assets.get(&ASSET).map(|line| &line.flows);
+            let flows = line.supply.assets.get(&ASSET).map(|line| &line.flows);
             for visitor in &self.visitors {
                 let flow = flows.and_then(|flows| flows.get(visitor));
                 let (came, went) = flow.map_or((0, 0), |flow| (flow.received, flow.sent));
