@@ -42,7 +42,7 @@ contract QuorateVault {
     /// Tokens by the market's numbers for them. `quorate ethereum withdraw` reads them out of the fourth place of storage.
     mapping(uint32 asset => Asset) public assets;
 
-    /// Whether a withdrawal was paid.
+    /// Whether a withdrawal was paid. `quorate ethereum withdraw` reads it out of the fifth place of storage.
     mapping(uint64 number => bool) public paid;
 
     /// Somebody paid in.

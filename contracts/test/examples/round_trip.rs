@@ -10,8 +10,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use quorate_contracts::{Chain, Fork, U256, Value, light};
-use quorate_ethereum::Deposit;
 use quorate_ethereum::mock::{Mock, Nodes};
+use quorate_ethereum::{Deposit, keccak256};
 use quorate_types::EthereumAddress;
 use serde_json::{Value as Json, json};
 use tiny_http::{Response, Server};
@@ -93,7 +93,7 @@ impl Quorate {
 }
 
 /// Serves Ethereum's nodes. Under `/again` an execution node tells of the first deposit as if it were the second one, too. Under
-/// `/other` the vault is open for another chain.
+/// `/other` the vault is open for another chain. Under `/ahead` it has paid the second withdrawal if it has paid the first.
 fn serve(nodes: Arc<Mutex<Nodes>>) -> String {
     let server = Server::http("127.0.0.1:0").unwrap();
     let url = format!("http://{}", server.server_addr());
@@ -108,6 +108,10 @@ fn serve(nodes: Arc<Mutex<Nodes>>) -> String {
                 body = body
                     .replace(&number(1), &number(0))
                     .replace(&second, &first);
+            }
+            if request.url() == "/ahead" {
+                let place = |at| keccak256(&[&[0; 31], &[at], &[0; 31], &[4]]).to_hex();
+                body = body.replace(&place(1), &place(0));
             }
             let mut answer = nodes.lock().unwrap().answer(request.url(), &body);
             if lies && body.contains("eth_getStorageAt") {
@@ -260,6 +264,20 @@ fn main() {
         let balance = chain.call(token, "balanceOf", &[holder.into()]).unwrap();
         assert_eq!(balance.word(0), U256::from(atoms));
     }
+
+    // A number that the vault has paid would be debited for nothing.
+    assert_eq!(quorate.json("ethereum status")["withdrawals"], 1);
+    {
+        let mut nodes = nodes.lock().unwrap();
+        nodes.mock.store(vault, chain.storage(vault));
+        (0..3).for_each(|_| nodes.end_epoch());
+    }
+    let again = withdraw.replace("paid.proof", "unpaid.proof");
+    let spent = quorate.told(&format!("{again}/ahead")).unwrap_err();
+    assert!(
+        spent.contains("has paid the number that is next"),
+        "{spent}"
+    );
 
     // A node that tells of the deposit once more makes nobody richer.
     let relay = quorate.start(&format!("{relay}/again"), Stdio::piped());

@@ -61,6 +61,7 @@ mod verifier;
 #[path = "../../types/tests/it/walk.rs"]
 mod walk;
 
+pub use anchor::contradict;
 pub use effect::{Applied, Effect, Seat};
 pub use error::{BeaconError, BeaconGenesisError, Phase};
 pub use founding::Founding;

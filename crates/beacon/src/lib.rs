@@ -69,7 +69,7 @@ pub use engine::{
     Answer, Applied, Beacon, BeaconError, BeaconGenesisError, Departure, DrawnSeats, Effect,
     Founding, FreezeAck, KeyProposal, MemberReady, NextSeats, Operation, Parameters,
     ParametersError, Phase, Registration, Report, Seat, Seated, Shortfall, Standstill, Succession,
-    Verifier,
+    Verifier, contradict,
 };
 pub use error::{AssignmentError, RiskError};
 pub use exact::{Decimal, Risk};

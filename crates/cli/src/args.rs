@@ -264,7 +264,8 @@ pub(crate) struct RunArgs {
     pub(crate) lost_disk: bool,
     /// Only where so many members have started with --lost-disk, or are gone, that the chain stands: the round is the one that `quorate
     /// status` says this validator waits for. It asks all other members, and proposes above the blocks that they show of it. If one of
-    /// them hides a block, this validator signs a round twice, and is convicted.
+    /// them hides a block, this validator signs a round twice, and is convicted. Certified heights that only the lost stores had are
+    /// made anew, which is a fork: read docs/recovery.md first.
     #[arg(long, value_name = "ROUND", conflicts_with = "lost_disk")]
     pub(crate) lift_bound: Option<u64>,
     /// With --lift-bound: how many members cannot answer before the chain goes on, since they have lost their shares or are gone for
@@ -373,6 +374,7 @@ pub(crate) enum CertificateCommand {
         losses: LossArgs,
     },
     /// Shows the beacon at --endpoint two certificates of a shard that exclude each other, which stops that shard for good.
+    /// Of a chain that no beacon can stop it says, offline, whether they do: then the exit code is 6.
     Report {
         /// What `certificate show --json` printed.
         first: PathBuf,

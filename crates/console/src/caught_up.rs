@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
+use quorate_node::time::unix_millis;
 use tokio::time::{Instant, sleep};
 
 use crate::client::Client;
@@ -15,12 +16,28 @@ const WAIT: Duration = Duration::from_secs(30);
 /// How long in silence.
 const PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
+/// How old the newest height of a validator of 0.1.0 may be, which does not tell whether it is behind.
+const FRESH_MS: u64 = 5_000;
+/// How long such a one is waited for: the clock here may be wrong, too.
+const WAIT_UNTOLD: Duration = Duration::from_secs(10);
 
 /// Waits until sequence numbers can be read at a validator.
 pub async fn caught_up(client: &Client) -> Result<(), Failure> {
     let (start, endpoint) = (Instant::now(), client.endpoint());
     let mut is_told = false;
-    while client.info().await?.catching_up {
+    let mut info = client.info().await?;
+    if info.ready.is_none() {
+        let age = async || {
+            let header = client.certificate(None).await.ok()?.header?;
+            Some(unix_millis().saturating_sub(header.timestamp_ms()))
+        };
+        if !becomes_fresh(age).await {
+            tell!(
+                "warning: {endpoint} may be behind, or this machine's clock ahead: an earlier, equal payment can pass for this one"
+            );
+        }
+    }
+    while info.catching_up {
         if start.elapsed() > WAIT {
             let error = anyhow!(
                 "nothing is signed: {endpoint} has not caught up with the chain, and may not know the account's next number. Try \
@@ -32,8 +49,21 @@ pub async fn caught_up(client: &Client) -> Result<(), Failure> {
             tell!("nothing is signed until {endpoint} has caught up with the chain...");
         }
         sleep(PAUSE).await;
+        info = client.info().await?;
     }
     Ok(())
+}
+
+/// Waits a while for a height whose `age`, in milliseconds, is that of a validator in step.
+async fn becomes_fresh(age: impl AsyncFn() -> Option<u64>) -> bool {
+    let end = Instant::now() + WAIT_UNTOLD;
+    while age().await.is_none_or(|age| age > FRESH_MS) {
+        if Instant::now() >= end {
+            return false;
+        }
+        sleep(PAUSE).await;
+    }
+    true
 }
 
 /// For whoever only reads.
@@ -43,4 +73,22 @@ pub async fn warn_if_behind(client: &Client) -> Result<(), Failure> {
         tell!("warning: {endpoint} has not caught up with the chain: what it shows may be old");
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_validator_that_does_not_tell_is_waited_for_while_its_heights_are_old() {
+        let start = Instant::now();
+        let ages = RefCell::new([None, Some(60_000), Some(FRESH_MS + 1), Some(300)].into_iter());
+        assert!(becomes_fresh(async || ages.borrow_mut().next().unwrap()).await);
+        assert_eq!(start.elapsed(), 3 * PAUSE);
+        let start = Instant::now();
+        assert!(!becomes_fresh(async || Some(60_000)).await);
+        assert_eq!(start.elapsed(), WAIT_UNTOLD);
+    }
 }

@@ -24,6 +24,7 @@ pub mod decimal;
 pub mod epoch;
 pub mod failure;
 pub mod genesis;
+mod history;
 pub mod keys;
 pub mod losses;
 pub mod notes;

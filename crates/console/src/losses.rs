@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use clap::Args;
 use quorate_beacon::Operation;
 use quorate_light::{LightError, TrustedBeacon};
-use quorate_types::{Certificate, Epoch, Height, Losses, ShardId};
+use quorate_types::{Epoch, Header, HeaderHead, Height, Losses, ShardId};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
@@ -15,7 +15,7 @@ use crate::client::Client;
 use crate::failure::{Failure, Kind};
 use crate::time::time_of;
 use crate::trust::Trust;
-use crate::{epoch, tell};
+use crate::{epoch, history, tell};
 
 /// How long the beacon may refuse: it does while a committee turns, or stands still.
 const WAIT: Duration = Duration::from_secs(30);
@@ -28,7 +28,8 @@ const REFUSED: &str = "the beacon takes no certificate of this validator. That i
 /// What to ask about a file that verifies. One committee's key says nothing of the committee after a loss.
 #[derive(Debug, Args)]
 pub struct LossArgs {
-    /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far: then the exit code is 23.
+    /// Also ask the validator at --endpoint whether a loss of the shard has made it void so far (exit code 23), and
+    /// whether its chain has another header at that height (6).
     #[arg(long, conflicts_with = "group_key")]
     losses: bool,
     /// Like --losses, and have the beacon's validator at this address anchor it: then no later loss can make it void.
@@ -50,6 +51,8 @@ pub struct NotVoid {
     epoch: u64,
     height: u64,
     timestamp_ms: u64,
+    /// Whether the file's header is proved to be in this certificate's history. A validator may lack that.
+    in_history: bool,
     /// The beacon's height that has anchored this certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     anchored_at: Option<u64>,
@@ -65,32 +68,52 @@ impl LossArgs {
 }
 
 impl Asking<'_> {
-    /// Has it proved that a height of the shard of `trust` counts, as the committee of an epoch has certified it.
-    pub async fn ask(&self, trust: &Trust, certified: (Epoch, Height)) -> Result<NotVoid, Failure> {
-        let anchoring = self.anchoring(trust)?;
-        let client = self.connect(trust.key.shard()).await?;
+    /// Has it proved that a certified head of the shard of `trust` counts.
+    pub async fn ask(&self, trust: &Trust, head: &HeaderHead) -> Result<NotVoid, Failure> {
+        let not_void = self.prove(trust, head).await?;
+        if !not_void.in_history {
+            tell!(
+                "warning: {} lacks height {}, so a file of a fork is not found out: ask another validator too",
+                self.endpoint,
+                head.height
+            );
+        }
+        Ok(not_void)
+    }
+
+    async fn prove(&self, trust: &Trust, head: &HeaderHead) -> Result<NotVoid, Failure> {
+        let shard = trust.key.shard();
+        let anchoring = match self.anchoring(trust)? {
+            Some((address, key)) => match reach_beacon(address, key, shard).await {
+                Err(forked) if forked.kind() == Kind::Disagreement => return Err(forked),
+                // That a file is void is told though the beacon is away.
+                reached => Some((reached, key)),
+            },
+            None => None,
+        };
+        let client = self.connect(shard).await?;
         let counting = async || {
             let (newest, losses) = epoch::losses(&client, trust).await.map_err(or_behind)?;
             let header = &newest.header;
+            let certified = (head.epoch, head.height);
             require_counting(certified, &losses, (header.epoch, header.height))?;
-            Ok::<_, Failure>(newest)
+            let in_history = history::compare(&client, header, head).await?;
+            Ok::<_, Failure>((NotVoid::new(header, in_history), newest))
         };
-        let newest = counting().await?;
+        let (not_void, _) = counting().await?;
         let Some((beacon, key)) = anchoring else {
-            return Ok(NotVoid::new(&newest, None));
+            return Ok(not_void);
         };
-
-        let beacon = Client::connect_by(beacon, "--anchor URL").await?;
-        // A shard's validator would only say that it cannot read the certificate.
-        let advice = "--anchor must be a validator of the beacon, in the network of the file";
-        let asked = BeaconState::ask_under(&beacon, key).await;
-        asked.map_err(|failure| failure.advise(advice.to_owned()))?;
+        let beacon = beacon?;
         // The very certificate that proves the losses: one that is anchored later might be of a term after another loss.
         let attempt = async || {
-            let newest = counting().await?;
-            let operation = Operation::Anchor(Box::new(newest.clone()));
+            let (not_void, newest) = counting().await?;
+            let operation = Operation::Anchor(Box::new(newest));
             let at = beacon::submit_under(&beacon, key, &operation).await?;
-            Ok(NotVoid::new(&newest, Some(at)))
+            Ok(NotVoid {
+                anchored_at: Some(at.0),
+                ..not_void
+            })
         };
         until_taken(Instant::now() + WAIT, attempt).await
     }
@@ -129,12 +152,13 @@ impl Asking<'_> {
 }
 
 impl NotVoid {
-    fn new(Certificate { header, .. }: &Certificate, anchored_at: Option<Height>) -> Self {
+    const fn new(header: &Header, in_history: bool) -> Self {
         Self {
             epoch: header.epoch.0,
             height: header.height.0,
             timestamp_ms: header.timestamp_ms,
-            anchored_at: anchored_at.map(|height| height.0),
+            in_history,
+            anchored_at: None,
         }
     }
 
@@ -160,6 +184,25 @@ pub fn remind(shard: ShardId, has_beacon: bool) {
              of the beacon rules it out; both take that shard's --endpoint, and no --group-key"
         );
     }
+}
+
+/// A validator of the beacon, unless that has given the shard up.
+async fn reach_beacon(
+    address: &str,
+    key: &TrustedBeacon,
+    shard: ShardId,
+) -> Result<Client, Failure> {
+    let beacon = Client::connect_by(address, "--anchor URL").await?;
+    // A shard's validator would only say that it cannot read the certificate.
+    let advice = "--anchor must be a validator of the beacon, in the network of the file";
+    let state = BeaconState::ask_under(&beacon, key).await;
+    let state = state.map_err(|failure| failure.advise(advice.to_owned()))?;
+    if state.shard(shard)?.forked {
+        let error =
+            anyhow!("shard {shard} has forked, says {address}: nothing of it is anchored any more");
+        return Err(Failure::new(Kind::Disagreement, error));
+    }
+    Ok(beacon)
 }
 
 /// Tries until the beacon takes a certificate, or the time is up. Anchoring twice does no harm, so doubt is no reason to stop.

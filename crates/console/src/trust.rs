@@ -63,9 +63,14 @@ impl Trust {
     /// The key of any shard of a genesis file's network, or of its own chain.
     pub fn of_shard(path: &Path, shard: ShardId) -> Result<Self, Failure> {
         let genesis = genesis_file::read(path).or_fail(Kind::File)?;
+        Self::of_shard_in(&genesis, path, shard)
+    }
+
+    /// The same where the file has been read: a pipe can be only once.
+    pub fn of_shard_in(genesis: &Genesis, path: &Path, shard: ShardId) -> Result<Self, Failure> {
         let source = format!("the genesis file {}", path.display());
         if genesis.shard == shard {
-            return Self::from_genesis(&genesis, source);
+            return Self::from_genesis(genesis, source);
         }
         let network = genesis.network.as_ref();
         let facts =
@@ -73,7 +78,7 @@ impl Trust {
         let (chain, facts) = facts
             .ok_or_else(|| anyhow!("{} names no shard {shard}", path.display()))
             .or_fail(Kind::File)?;
-        Self::new(chain, shard, facts.epoch, facts.group_key, source)?.vouched_in(&genesis)
+        Self::new(chain, shard, facts.epoch, facts.group_key, source)?.vouched_in(genesis)
     }
 
     /// A beacon's key: for its own chain, and for whatever comes with its word.

@@ -73,6 +73,7 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use self::store::lacks_log;
 pub use addresses::complete_peers;
 pub use error::NodeError;
+pub use evidence::two_faced;
 pub use ports::Ports;
 pub use rival::RivalError;
 pub use start::{StartOptions, sitting};

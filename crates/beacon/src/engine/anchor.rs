@@ -261,7 +261,8 @@ impl Beacon {
 }
 
 /// Whether an honest committee never certifies both.
-fn contradict(first: &Certificate, second: &Certificate) -> bool {
+#[must_use]
+pub fn contradict(first: &Certificate, second: &Certificate) -> bool {
     let (one, other) = (&first.header, &second.header);
     if (one.shard, one.epoch) != (other.shard, other.epoch) {
         return false;

@@ -55,7 +55,7 @@ fn define(args: &NewArgs, purpose: Purpose) -> anyhow::Result<Ceremony> {
         let nobody = ThresholdKey([0; ThresholdKey::LENGTH]);
         let genesis = ChainPlan::clone(plan).genesis(args.name.clone(), 0, nobody, Vec::new());
         genesis::check_market(&genesis)?;
-        genesis::warn_of_fees(&genesis);
+        genesis::warn_of_slips(&genesis);
     }
     Ok(ceremony)
 }

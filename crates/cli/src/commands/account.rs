@@ -293,7 +293,7 @@ async fn show(
     };
     // The shards of a network are numbered from 1.
     if !shown.exists && height.is_none() && trust.key.shard() != ShardId(0) {
-        let kept = suspended::read(&client, &trust, id).await?;
+        let kept = suspended::read(&client, &trust, id, Height(shown.height)).await?;
         let kept = kept.iter().map(|(asset, atoms)| (asset, atoms));
         shown.suspended = kept.map(ShownBalance::new).collect();
     }

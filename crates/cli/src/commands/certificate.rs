@@ -243,7 +243,7 @@ async fn verify(
             Key::Genesis(path) => &Trust::of_shard(path, header.shard)?,
             Key::Group(_) | Key::Beacon(_) => &trust,
         };
-        not_void = Some(asking.ask(of_shard, (header.epoch, header.height)).await?);
+        not_void = Some(asking.ask(of_shard, &header.head()).await?);
     }
     let verdict = Verified {
         verified: true,

@@ -2,6 +2,7 @@
 
 mod disk;
 mod enrolling;
+mod evidence;
 mod files;
 mod finding;
 mod listeners;
@@ -75,6 +76,7 @@ async fn look(mut config: Config) -> Report {
     }
     let process = listeners::look(&config, &known, &mut found).await;
     found.extend(store::look(&config, &known));
+    found.extend(evidence::look(&config, &known));
     peers::look(&config, &known, process, &mut found).await;
     enrolling::look(&config, &known, &mut found).await;
     shards::look(&config, &known, &mut found).await;

@@ -65,9 +65,10 @@ pub(crate) struct Destination {
 }
 
 impl Destination {
-    /// Looks, before anything is paid, whether the endpoint is what it should be.
+    /// Looks, before anything is paid, whether the endpoint is what it should be, and takes payments of the shard `own`.
     pub(crate) async fn look(
         endpoint: &str,
+        own: ShardId,
         signing: &SigningArgs,
         body: &Body,
     ) -> Result<Option<Self>, Failure> {
@@ -94,6 +95,9 @@ impl Destination {
             None => Trust::establish(None, &client).await?,
         };
         // With a number given, the payment may have left long ago. A shard that cannot answer now is paid all the same.
+        if signing.sequence.is_none() {
+            wait::require_taken(own, (shard, &client)).await?;
+        }
         let exists = signing.sequence.is_none()
             && matches!(
                 account::read_free(&client, &trust, &to).await,

@@ -3,6 +3,7 @@
 mod beacon;
 mod market;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
@@ -266,6 +267,7 @@ fn bind(files: &[PathBuf], beacon: Option<&Path>, out: &Path, json: bool) -> Res
             shard => out.join(format!("shard-{shard}.json")),
         };
         genesis_file::write_new(genesis, &path).or_fail(Kind::File)?;
+        warn_of_unbacked(genesis);
         files.push(path.display().to_string());
     }
     let shown = ShownNetwork {
@@ -374,18 +376,45 @@ pub(crate) fn plan(args: &ChainArgs) -> anyhow::Result<ChainPlan> {
     })
 }
 
-/// Requires that a chain can begin so, and that nothing goes to keys that nobody has. Warns if nobody can pay on it.
+/// Requires that a chain can begin so, and that nothing goes to keys that nobody has. Warns of slips.
 pub(crate) fn require_sound(genesis: &Genesis) -> anyhow::Result<()> {
     genesis.validate()?;
     check_keys(genesis)?;
     check_owners(genesis)?;
     check_market(genesis)?;
-    warn_of_fees(genesis);
+    warn_of_slips(genesis);
     Ok(())
 }
 
+/// Warns of what a chain can begin with, and hardly should.
+pub(crate) fn warn_of_slips(genesis: &Genesis) {
+    warn_of_fees(genesis);
+    warn_of_unbacked(genesis);
+}
+
+/// Warns of first balances that a market's vault would pay out, if it listed their assets.
+fn warn_of_unbacked(genesis: &Genesis) {
+    let market = genesis.market.as_ref();
+    if market.is_none_or(|market| market.ethereum.is_none()) {
+        return;
+    }
+    let own = genesis.allocations.iter().map(|it| (it.asset, it.amount));
+    let all = own.chain(
+        genesis
+            .network
+            .iter()
+            .flat_map(quorate_types::Network::supplies),
+    );
+    let assets: BTreeSet<_> = all.filter(|(_, atoms)| *atoms > 0).map(|it| it.0).collect();
+    for asset in assets {
+        tell!(
+            "warning: asset {asset} has first balances, so the vault must not list it: it would pay them out of others' deposits"
+        );
+    }
+}
+
 /// Warns if nobody can pay a chain's fees.
-pub(crate) fn warn_of_fees(genesis: &Genesis) {
+fn warn_of_fees(genesis: &Genesis) {
     // Shards of a network can get it from each other.
     let is_alone = genesis.execution == Execution::Ledger && genesis.shard == ShardId(0);
     let has_fees = genesis.transfer_fee > 0 || genesis.account_fee > 0;

@@ -193,7 +193,7 @@ async fn verify(
     let head = verified.head().head();
     if let Some(asking) = asking {
         let trust = key.trust(&bundle)?;
-        let not_void = Some(asking.ask(&trust, (head.epoch, head.height)).await?);
+        let not_void = Some(asking.ask(&trust, head).await?);
         return print(file, bytes.len(), &verified, source, not_void, json);
     }
     print(file, bytes.len(), &verified, source, None, json)?;

@@ -315,7 +315,7 @@ pub(crate) async fn carry_out(
     }
     let witnesses = Witnesses::look(signing, &trust, &client).await?;
     let destination = match follow {
-        Some(endpoint) => Destination::look(endpoint, signing, &body).await?,
+        Some(endpoint) => Destination::look(endpoint, trust.key.shard(), signing, &body).await?,
         None => None,
     };
     let sequence = match signing.sequence {

@@ -219,6 +219,12 @@ impl ExecutionNode {
         Ok((word != [0; 32]).then_some(token))
     }
 
+    /// Whether the vault has paid a withdrawal of this number, by the mapping that stands fifth in its storage.
+    pub(super) async fn has_paid(&self, number: u64) -> anyhow::Result<bool> {
+        let place = keccak256(&[&[0; 24], &number.to_be_bytes(), &[0; 31], &[4]]);
+        Ok(self.stored(&place.to_hex(), "latest").await? != [0; 32])
+    }
+
     /// A deposit, as the vault told of it.
     pub(super) async fn deposit(&self, number: u64, blocks: (u64, u64)) -> anyhow::Result<Deposit> {
         let event = keccak256(&[b"Deposited(uint64,bytes32,uint32,uint32,uint128)"]);

@@ -4,7 +4,7 @@ use anyhow::Context;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_settlement::Ethereum;
+use quorate_settlement::{Clock, Ethereum};
 use quorate_types::EntryKey;
 use serde::Serialize;
 
@@ -24,6 +24,8 @@ struct Status {
     missing_period: u64,
     /// Deposits credited.
     deposits: u64,
+    /// Withdrawals made: the number of the next one.
+    withdrawals: u64,
     /// Whose word the key is that all this is proved under.
     trusted: String,
 }
@@ -36,6 +38,7 @@ pub(super) async fn run(trust: &TrustArgs, endpoint: &str, json: bool) -> Result
         final_slot: known.client.slot(),
         missing_period: known.client.missing_period(),
         deposits: known.client.deposits(),
+        withdrawals: withdrawals(&market).await?,
         trusted: market.trust.source,
     };
     output::print(json, &status, |status| {
@@ -43,6 +46,7 @@ pub(super) async fn run(trust: &TrustArgs, endpoint: &str, json: bool) -> Result
             ("vault", status.vault.clone()),
             ("final slot", status.final_slot.to_string()),
             ("deposits", status.deposits.to_string()),
+            ("withdrawals", status.withdrawals.to_string()),
             ("verified", format!("yes, trusting {}", status.trusted)),
         ])
     })?;
@@ -53,6 +57,13 @@ pub(super) async fn run(trust: &TrustArgs, endpoint: &str, json: bool) -> Result
 pub(super) async fn proved(market: &Market) -> Result<Ethereum, Failure> {
     let known = market.entry(&EntryKey::Ethereum).await?;
     known.context(NO_VAULT).or_fail(Kind::Other)
+}
+
+/// How many withdrawals the market has made, by a certificate.
+pub(super) async fn withdrawals(market: &Market) -> Result<u64, Failure> {
+    let clock: Option<Clock> = market.entry(&EntryKey::Clock).await?;
+    let clock = clock.ok_or_else(|| market.client.incomplete("clock"))?;
+    Ok(clock.outbox_next)
 }
 
 /// What the market says that it knows. Nothing of it is verified: whoever acts on a lie is refused.

@@ -2,8 +2,10 @@
 
 use std::ffi::OsStr;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::anyhow;
+use quorate_console::caught_up::caught_up;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, shell};
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
@@ -12,11 +14,16 @@ use quorate_types::{AssetId, ChainId, EthereumAddress, Hash32, TransactionId};
 use serde::Serialize;
 
 use super::nodes::ExecutionNode;
-use super::status::proved;
+use super::status::{proved, withdrawals};
 use crate::args::{BeaconKeyArgs, EthereumWithdrawArgs, ProofGetArgs, Wait};
 use crate::commands::operation::Market;
 use crate::commands::run::Stop;
 use crate::commands::{proof, transaction};
+
+/// How long a validator in step may lack a withdrawal that others have certified.
+const MOMENT: Duration = Duration::from_secs(1);
+/// How often the vault is asked about the number that is next then.
+const LOOKS: usize = 3;
 
 #[derive(Serialize)]
 struct Withdrawn {
@@ -59,8 +66,12 @@ pub(super) async fn run(
     }
     if let Some(url) = execution {
         let node = ExecutionNode::new(url, vault).or_fail(Kind::Usage)?;
-        let pays = require_pays(&node, market.chain(), *asset, *to).await;
-        pays.map_err(|failure| failure.context("this run has handed nothing in".to_owned()))?;
+        let pays = async {
+            require_pays(&node, market.chain(), *asset, *to).await?;
+            require_unpaid(&node, &market).await
+        };
+        pays.await
+            .map_err(|failure| failure.context("this run has handed nothing in".to_owned()))?;
     }
     let body = Body::Withdraw {
         asset: *asset,
@@ -116,6 +127,24 @@ async fn require_pays(
         Some(_) => return Ok(()),
     };
     Err(Failure::new(Kind::Usage, error))
+}
+
+/// The vault pays each number once. A chain that has lost heights gives theirs out again.
+async fn require_unpaid(node: &ExecutionNode, market: &Market) -> Result<(), Failure> {
+    caught_up(&market.client).await?;
+    let mut next = withdrawals(market).await?;
+    for _ in 0..LOOKS {
+        if !node.has_paid(next).await.or_fail(Kind::Endpoint)? {
+            return Ok(());
+        }
+        tokio::time::sleep(MOMENT).await;
+        next = withdrawals(market).await?;
+    }
+    let error = anyhow!(
+        "the vault has paid the number that is next at this validator, which has made {next} withdrawals, and pays each number once"
+    );
+    let advice = "Ask another validator. If none has it, the chain has lost heights: see docs/ethereum.md, and tell its operators.";
+    Err(Failure::new(Kind::Disagreement, error).advise(advice.to_owned()))
 }
 
 /// An address as the market has it: behind zeros.

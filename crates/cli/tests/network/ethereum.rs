@@ -60,6 +60,22 @@ async fn deposits_on_ethereum_reach_a_market() {
     let written: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     assert_eq!(settings["ethereum"], written["market"]["ethereum"]);
 
+    // First balances are nobody's deposits.
+    let ethereum_part = String::from_utf8(finished(&ask[1..]).stdout).unwrap();
+    let key = genesis.group_key;
+    let market = format!("quote = 0\nbridge = '{key}'\ngovernance = '{key}'\nfeeds = []\n");
+    std::fs::write(committee.path("market.toml"), market + &ethereum_part).unwrap();
+    let new = format!(
+        "genesis new --name market --market market.toml --asset 0:6 --asset 1:6 --out other.json \
+         --ceremony validator-0/key/transcript.bin --allocation {}:1:5",
+        genesis.members[0].identity
+    );
+    let mut new = quorate(&new.split(' ').collect::<Vec<_>>());
+    let told = new.current_dir(committee.path("")).output().unwrap().stderr;
+    let told = String::from_utf8(told).unwrap();
+    assert!(told.contains("asset 1 has first balances"), "{told}");
+    assert!(!told.contains("asset 0"), "{told}");
+
     for index in 0..4 {
         committee.run(index);
     }

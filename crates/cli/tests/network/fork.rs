@@ -1,4 +1,4 @@
-//! A committee certifies two histories, and somebody tells the beacon.
+//! A committee certifies two histories, and somebody finds it out or tells the beacon.
 
 use std::path::Path;
 
@@ -33,6 +33,12 @@ pub(crate) async fn report_fork(root: &Path, beacon: &Committee, other: &Committ
         (&taken["shard"], &taken["stopped"]),
         (&json!(2), &json!(true))
     );
+    let of_shard = root.join("shard-2/genesis.json").display().to_string();
+    let verify = ["certificate", "verify", &first, "--genesis", &of_shard];
+    let refused = finished(&[&verify[..], &["--anchor", &url, "--endpoint", &url]].concat());
+    let story = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(6), "{story}");
+    assert!(story.contains("shard 2 has forked"), "{story}");
     let has_answered = async || {
         let listed = ask(&url, &["validator", "list"]);
         let listed: Value = serde_json::from_slice(&listed.stdout).unwrap_or_default();
@@ -52,4 +58,31 @@ pub(crate) async fn report_fork(root: &Path, beacon: &Committee, other: &Committ
         r#"quorate_beacon_shard_stopped{shard="1"} 0"#,
         r#"quorate_beacon_shard_stopped{shard="2"} 1"#,
     ]);
+}
+
+/// What the shares of a chain that stands alone have signed besides its history is found out, though nobody can be told.
+pub(crate) async fn tell_fork(committee: &Committee, endpoint: &str) {
+    let [first, second, next, later] =
+        certificates(&committee.path(""), endpoint, [1, 1, 2, 3]).await;
+    let mut forged: Value = serde_json::from_slice(&std::fs::read(&second).unwrap()).unwrap();
+    let other: Value = serde_json::from_slice(&std::fs::read(&later).unwrap()).unwrap();
+    forged["signature"] = other["signature"].clone();
+    let file = committee.path("forged.json").display().to_string();
+    std::fs::write(&file, forged.to_string()).unwrap();
+    let genesis = committee.path("genesis.json").display().to_string();
+    for (command, code, says) in [
+        (&["verify", &first][..], 0, ""),
+        (&["verify", &first, "--losses"], 6, "has another header"),
+        (&["report", &first, &second], 6, "this chain has forked"),
+        (&["report", &next, &first], 6, "this chain has forked"),
+        (&["report", &first, &first], 10, "do not contradict"),
+        (&["report", &first, &later], 10, "do not contradict"),
+        (&["report", &first, &file], 5, "the second does not verify"),
+    ] {
+        let at = ["--endpoint", endpoint, "--genesis", &genesis];
+        let output = finished(&[&["certificate"], command, &at].concat());
+        let story = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(code), "{command:?}: {story}");
+        assert!(story.contains(says), "{command:?}: {story}");
+    }
 }

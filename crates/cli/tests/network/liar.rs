@@ -208,4 +208,9 @@ async fn a_member_that_signs_two_blocks_of_a_round_is_ejected_by_the_validators_
         checked.to_string().contains("proved by signed heads"),
         "{checked}"
     );
+    let found = finished(&["doctor", "--config", &config]);
+    let found = String::from_utf8_lossy(&found.stdout);
+    let line = found.lines().find(|line| line.contains(" evidence "));
+    let is_told = |line: &str| line.starts_with("warn") && line.contains("by members 3,");
+    assert!(line.is_some_and(is_told), "{found}");
 }

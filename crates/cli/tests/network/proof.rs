@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, until};
+use crate::fork::tell_fork;
 
 /// Runs a command that must succeed, and gives its JSON.
 fn run(arguments: &[&str]) -> Value {
@@ -57,7 +58,10 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
     let certificate = run(&["--endpoint", &endpoint, "certificate", "show"]);
     // A chain alone is never lost, and proves that too.
     let losses = [&["proof", "verify", &old, "--losses"][..], &at].concat();
-    assert!(run(&losses)["not_void"]["height"].as_u64() >= certified_height);
+    let not_void = &run(&losses)["not_void"];
+    assert!(not_void["height"].as_u64() >= certified_height);
+    assert_eq!(not_void["in_history"], true);
+    tell_fork(&committee, &endpoint).await;
     let anchor = [&losses[..], &["--anchor", &endpoint]].concat();
     assert_eq!(code(&anchor), Some(2));
     for index in 0..4 {

@@ -13,6 +13,7 @@ use tokio::task::JoinHandle;
 use crate::committee::{Committee, ended, finished, quorate, until};
 use crate::feeder::{Feeder, Paid};
 use crate::handover::run;
+use crate::invented::certificates;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 /// Whose program is forgotten.
@@ -108,6 +109,15 @@ async fn validators_are_upgraded_one_by_one_and_a_turn_brings_the_rules() {
     }
     let (endpoint, genesis) = (committee.public(0), committee.path("genesis.json"));
     let genesis = genesis.display().to_string();
+    // Wallets are upgraded before the chain is, and are told what it lacks.
+    let owner = run(&committee, &["keys", "show", "validator-0/identity.json"]);
+    let pay = ["tx", "transfer", "--amount", "7", "--lane", "9", "--to-new"];
+    let mut pay = quorate(&[&pay[..], &[owner["public_key"].as_str().unwrap()]].concat());
+    pay.args(["--from-key", "accounts/0.json", "--endpoint", &endpoint]);
+    pay.args(["--passphrase-file", "passphrase"]);
+    let refused = pay.current_dir(committee.path("")).output().unwrap();
+    let story = String::from_utf8(refused.stderr).unwrap();
+    assert!(story.contains("rules 1 has no --to-new"), "{story}");
     let status = [
         "epoch",
         "status",
@@ -182,6 +192,13 @@ async fn validators_are_upgraded_one_by_one_and_a_turn_brings_the_rules() {
     );
     assert!(one == other, "two histories");
     committee.require_no_evidence().await;
+
+    // The first epoch has ended below whatever its shares sign now.
+    let [late] = certificates(&committee.path(""), &endpoint, [1 << 30]).await;
+    let verify = ["certificate", "verify", &late, "--losses"];
+    let refused = finished(&[&verify[..], &status[2..]].concat());
+    let story = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(6), "{story}");
 
     // Each height is verified under the rules that it had.
     for index in [0, LEFT_BEHIND] {

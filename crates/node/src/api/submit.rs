@@ -14,15 +14,16 @@ use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_rpc::{Fault, fixed_bytes};
 use quorate_types::TransactionId;
 use quorate_types::limits::TRANSACTION_BYTES_MAX;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::deadline::client_deadline;
 use super::drain::Drain;
+use super::proof::certificate;
 use super::settlement::outlook_message;
 use super::source::{
-    Accepted, LedgerView, OutcomeView, SubmitError, Submitter, TransactionStatus, internal,
+    Accepted, Head, LedgerView, OutcomeView, SubmitError, Submitter, TransactionStatus, internal,
 };
 
 /// Most bytes of one request: a batch that fills a block.
@@ -82,17 +83,29 @@ impl<V: LedgerView, S: Submitter> SubmitApi<V, S> {
     /// Waits until the transaction is as far as asked.
     async fn settled(&self, id: TransactionId, certified: bool) -> Result<OutcomeView, Fault> {
         let mut head = self.view.head();
-        loop {
+        let mut outcome = loop {
             head.mark_unchanged();
-            if let TransactionStatus::Executed(outcome) = self.view.outcome(id).await?
-                && (!certified || outcome.certificate.is_some())
-            {
-                return Ok(*outcome);
+            if let TransactionStatus::Executed(outcome) = self.view.outcome(id).await? {
+                break *outcome;
             }
-            tokio::select! {
-                changed = head.changed() => changed.map_err(|_| Fault::shutting_down())?,
-                () = self.drain.started() => return Err(Fault::shutting_down()),
+            self.changed(&mut head).await?;
+        };
+        // Not by its id again: under that somebody else may have handed the same in by now.
+        while certified && outcome.certificate.is_none() {
+            let height = outcome.header.height;
+            if head.borrow_and_update().certified >= height {
+                outcome.certificate = Some(certificate(&*self.view, Some(height)).await?);
+            } else {
+                self.changed(&mut head).await?;
             }
+        }
+        Ok(outcome)
+    }
+
+    async fn changed(&self, head: &mut watch::Receiver<Head>) -> Result<(), Fault> {
+        tokio::select! {
+            changed = head.changed() => changed.map_err(|_| Fault::shutting_down()),
+            () = self.drain.started() => Err(Fault::shutting_down()),
         }
     }
 }

@@ -191,7 +191,11 @@ impl LedgerView for Service {
     async fn past(&self, height: Height, newest: Height) -> Result<MerkleProof, ViewError> {
         self.read(Lane::Reads, move |shared| {
             let found = shared.archive.prove(height.0, newest.0)?;
-            found.ok_or_else(|| missing(shared, height))
+            // A path is made of lower heights too, down to the first.
+            found.ok_or_else(|| match shared.archive.lowest() {
+                lowest if lowest > Height(1) => ViewError::Pruned { lowest },
+                _ => missing(shared, height),
+            })
         })
         .await
     }

@@ -213,7 +213,8 @@ pub enum NodeError {
     },
     /// The validator computed something else than the committee certified, or than it had signed itself before.
     #[error(
-        "height {height}: computed header {own}, but {certified} is signed: this machine or its store is faulty"
+        "height {height}: computed header {own}, but {certified} is signed: this machine or its store is faulty, or the chain has \
+         forked. Keep the data directory, and run `quorate doctor`"
     )]
     Diverged {
         /// Where.

@@ -4,8 +4,11 @@
 //! first [`EACH_MAX`] about each member are kept; all are counted. A member is an index, which somebody else may have after a turn of the
 //! committee: what first convicts an identity is always kept.
 
+use std::io::ErrorKind;
+use std::path::Path;
+
 use quorate_store::disk::{Disk, DiskError, DiskFile};
-use quorate_types::{BlockRef, Evidence, PagedMap, PagedSet};
+use quorate_types::{BlockRef, Evidence, IdentityKey, PagedMap, PagedSet};
 use serde_json::{Value, json};
 
 use crate::conviction::Conviction;
@@ -142,6 +145,28 @@ impl<F: DiskFile> EvidenceFile<F> {
         self.convictions.extend(first.cloned());
         Ok(())
     }
+}
+
+/// Who has signed two blocks of one round, as the file in a data directory proves. Changes nothing.
+///
+/// # Errors
+/// The file is there, and cannot be read.
+pub fn two_faced(data_dir: &Path) -> std::io::Result<Vec<IdentityKey>> {
+    let bytes = match std::fs::read(data_dir.join(EVIDENCE_FILE)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        read => read?,
+    };
+    let mut convicted = Vec::new();
+    for line in bytes.split(|byte| *byte == b'\n') {
+        let line: Value = serde_json::from_slice(line).unwrap_or_default();
+        if let Some(found) = Conviction::from_json(&line["signed"])
+            && !convicted.contains(&found.identity)
+            && found.is_contradiction()
+        {
+            convicted.push(found.identity);
+        }
+    }
+    Ok(convicted)
 }
 
 /// Whether there is one of this identity for an offence of this kind.

@@ -68,7 +68,7 @@ impl Shared {
             .settle(commit, execution);
     }
 
-    /// Whether a transaction waits here. If it has waited and does not any more, the archive has its receipt.
+    /// Whether a transaction waits here, by what was admitted since the start. One that has been executed is in the archive by then.
     pub(crate) fn pending(&self, id: &TransactionId) -> Option<Pending> {
         // While it is executed it is neither pending nor stored for a moment.
         let _turn = self.turn();

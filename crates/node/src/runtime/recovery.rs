@@ -131,7 +131,7 @@ pub(crate) fn run(
 /// Does what `--lift-bound` says, if that can be meant.
 pub(crate) fn lift_bound(validator: &mut Validator, round: Round, gone: u16) {
     let Err(unlifted) = validator.lift_bound(round, gone.into()) else {
-        return tracing::warn!(%round, gone, "the bound is lifted: this validator proposes above what all other members that are not gone show of it");
+        return tracing::warn!(%round, gone, "the bound is lifted: this validator proposes above what all other members that are not gone show of it. Heights that only lost stores had are made anew");
     };
     let why = match unlifted {
         Unlifted::NoBound => "this validator waits for none: take --lift-bound out".into(),

@@ -82,7 +82,7 @@ pub mod get_outcome_response {
     #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum Status {
         /// It waits in this node's pool or in a block that is not ordered yet, though an earlier try or a copy of it may have been
-        /// rejected.
+        /// rejected. After a restart the node does not know what its blocks carry.
         #[prost(message, tag = "1")]
         Pending(super::Pending),
         /// It was ordered.

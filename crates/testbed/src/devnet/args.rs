@@ -58,8 +58,8 @@ pub struct DevnetArgs {
     /// or 60 where a shard is to be lost. A height takes about a tenth of a second.
     #[arg(long, value_name = "HEIGHTS", conflicts_with_all = ["market", "hosts"], value_parser = clap::value_parser!(u64).range(60..=1_000_000_000))]
     pub(crate) epoch_length: Option<u64>,
-    /// Lose all validators but one of this shard for good, with their keys, and wait until it goes on with another committee. With
-    /// --venue the market is shard 1, and is lost first of all, with trades that were certified.
+    /// Lose all validators but one of this shard for good, with their keys, and wait until it goes on with another committee; not one of
+    /// --markets. With --market --venue the market is shard 1, and is lost first of all, with trades that were certified.
     #[arg(long, value_name = "SHARD", conflicts_with_all = ["turns", "init_only", "rules"], value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) lose: Option<u16>,
     /// Begin under these rules: to try an upgrade, for the first turn brings the newest. Several shards stay under them, and all turns are

@@ -7,13 +7,14 @@ use quorate_console::tell;
 use quorate_console::trust::Trust;
 use quorate_crossing::Suspended;
 use quorate_rpc::crossing::v1::{GetSuspendedRequest, Suspended as Stated};
-use quorate_types::{AccountId, AssetId, Decode, Hash32, StateKey, StateProof};
+use quorate_types::{AccountId, AssetId, Decode, Hash32, Height, StateKey, StateProof};
 
-/// What the endpoint proves to be kept, by asset. It can leave something out.
+/// What the endpoint proves to be kept at the height `least` or later, by asset. It can leave something out.
 pub(super) async fn read(
     client: &Client,
     trust: &Trust,
     account: AccountId,
+    least: Height,
 ) -> Result<Vec<(AssetId, u128)>, Failure> {
     let request = GetSuspendedRequest {
         account_id: account.0.to_vec().into(),
@@ -28,6 +29,9 @@ pub(super) async fn read(
         }
     };
     let header = trust.verify(answer.certificate.as_ref())?;
+    if header.header().height < least {
+        return Err(client.incomplete("newest state"));
+    }
     let proved = proved(&answer.suspended, account, &header.header().state_root);
     let proved = proved.context("what is said to be kept for the account is not proved");
     proved.or_fail(Kind::Unverified)

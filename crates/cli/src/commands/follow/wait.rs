@@ -80,6 +80,19 @@ pub(super) async fn consumed<T>(
     found
 }
 
+/// Fails if the destination says that it takes nothing of the shard `own`. That may be for good, and nobody is to pay into it.
+pub(super) async fn require_taken(
+    own: ShardId,
+    (shard, destination): (ShardId, &impl Validator),
+) -> Result<(), Failure> {
+    match destination.channel_with(own).await {
+        Ok((channel, _)) if channel.stopped => {
+            Err(not_carried(&channel, shard).context("nothing is signed"))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Why a payment has not come through this channel of a shard's.
 fn not_carried(channel: &Channel, shard: ShardId) -> Failure {
     let error = if channel.stopped {
@@ -209,6 +222,16 @@ mod tests {
             follow(&source, &destination, &[21, 22, 23]).await.unwrap(),
             22
         );
+    }
+
+    #[tokio::test]
+    async fn nothing_is_paid_out_of_a_shard_that_is_known_to_be_stopped() {
+        for (answer, is_paid) in [(None, true), (Some(false), true), (Some(true), false)] {
+            let script = [answer.map(|stopped| (having(2, stopped), 20))];
+            let destination = Scripted(Cell::new(&script));
+            let found = require_taken(ShardId(1), (ShardId(2), &destination)).await;
+            assert_eq!(found.is_ok(), is_paid, "{answer:?}");
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -27,6 +27,11 @@ pub(super) async fn explain(
 ) -> Failure {
     let (from, to) = match body {
         Body::Transfer { from, to, .. } => (from, Some(*to)),
+        Body::OpenAccount { .. } if is_rejected_with(&failure, RejectCode::BadEncoding) => {
+            let advice = "The owner opens the account, and is then paid with --to:\n  quorate tx create-account --from-key KEYSTORE";
+            let failure = failure.context("a chain under rules 1 has no --to-new");
+            return failure.advise(advice.to_owned());
+        }
         Body::OpenAccount {
             from, owner, sub, ..
         } => (from, Some(AccountId::derive(owner, *sub))),

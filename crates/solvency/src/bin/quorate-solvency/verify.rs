@@ -75,7 +75,7 @@ pub(crate) fn run(args: &VerifyArgs, json: bool) -> Result<(), Failure> {
     let not_void = match &asking {
         Some(asking) if holdings.is_exact() => {
             let trust = key.trust(&supply)?;
-            Some(block_on(asking.ask(&trust, (head.epoch, head.height)))?)
+            Some(block_on(asking.ask(&trust, head))?)
         }
         _ => None,
     };
