@@ -16,9 +16,7 @@ const WAIT: Duration = Duration::from_secs(30);
 /// How long in silence.
 const PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
-/// How old the newest height of a validator of 0.1.0 may be, which does not tell whether it is behind.
-const FRESH_MS: u64 = 5_000;
-/// How long such a one is waited for: the clock here may be wrong, too.
+/// How long a validator of 0.1.0 is waited for, which does not tell whether it is behind: the clock here may be wrong, too.
 const WAIT_UNTOLD: Duration = Duration::from_secs(10);
 
 /// Waits until sequence numbers can be read at a validator.
@@ -27,11 +25,8 @@ pub async fn caught_up(client: &Client) -> Result<(), Failure> {
     let mut is_told = false;
     let mut info = client.info().await?;
     if info.ready.is_none() {
-        let age = async || {
-            let header = client.certificate(None).await.ok()?.header?;
-            Some(unix_millis().saturating_sub(header.timestamp_ms()))
-        };
-        if !becomes_fresh(age).await {
+        let newest = async || client.certificate(None).await.ok()?.header?.timestamp_ms;
+        if !reaches(unix_millis(), newest).await {
             tell!(
                 "warning: {endpoint} may be behind, or this machine's clock ahead: an earlier, equal payment can pass for this one"
             );
@@ -54,10 +49,10 @@ pub async fn caught_up(client: &Client) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Waits a while for a height whose `age`, in milliseconds, is that of a validator in step.
-async fn becomes_fresh(age: impl AsyncFn() -> Option<u64>) -> bool {
+/// Waits a while until the time of the `newest` height is `now_ms`: that has all that was certified before.
+async fn reaches(now_ms: u64, newest: impl AsyncFn() -> Option<u64>) -> bool {
     let end = Instant::now() + WAIT_UNTOLD;
-    while age().await.is_none_or(|age| age > FRESH_MS) {
+    while newest().await < Some(now_ms) {
         if Instant::now() >= end {
             return false;
         }
@@ -84,11 +79,11 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_validator_that_does_not_tell_is_waited_for_while_its_heights_are_old() {
         let start = Instant::now();
-        let ages = RefCell::new([None, Some(60_000), Some(FRESH_MS + 1), Some(300)].into_iter());
-        assert!(becomes_fresh(async || ages.borrow_mut().next().unwrap()).await);
+        let times = RefCell::new([None, Some(0), Some(899), Some(900)].into_iter());
+        assert!(reaches(900, async || times.borrow_mut().next().unwrap()).await);
         assert_eq!(start.elapsed(), 3 * PAUSE);
         let start = Instant::now();
-        assert!(!becomes_fresh(async || Some(60_000)).await);
+        assert!(!reaches(900, async || Some(899)).await);
         assert_eq!(start.elapsed(), WAIT_UNTOLD);
     }
 }
