@@ -5,10 +5,13 @@ use quorate_node::net::{PeerTls, peer_channel};
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_rpc::peer::v1::GetCertificatesRequest;
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
+use quorate_rpc::{ErrorReason, reason_of};
 use quorate_store::disk::MemoryDisk;
-use quorate_types::{Decode, Height, SignedTransaction, ValidatorIndex};
+use quorate_store::tables::{Batch, Table};
+use quorate_types::{Decode, Encode, Height, SignedTransaction, ValidatorIndex};
 
 use super::committee::{Committee, Seat, stop_all, until};
+use super::database::tables_in;
 use super::past::stopped;
 
 /// Heights between two points at which others can join.
@@ -164,6 +167,28 @@ async fn nobody_joins_where_one_peer_alone_has_come() {
     seats.push(Seat::new(node.unwrap()));
     assert!(seats[1].metric("quorate_sync_height").await >= 128.0);
     stop_all(seats).await;
+}
+
+/// History is fetched from above, and the path of a height is made of lower ones too.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_height_whose_path_is_not_fetched_yet_is_lacking_and_no_fault() {
+    const LOWEST: u64 = 100;
+    let committee = stopped().await;
+    let mut batch = Batch::new();
+    batch.delete_below(Table("headers"), LOWEST.to_be_bytes());
+    batch.delete_below(Table("certificates"), LOWEST.to_be_bytes());
+    batch.put(Table("place"), "lowest", Height(LOWEST).to_bytes());
+    let tables = tables_in(&committee, &committee.data_dir(0));
+    tables.commit(&batch).unwrap();
+    drop(tables);
+
+    // Alone it fetches nothing.
+    let seat = committee.start(0).await;
+    assert!(seat.serves(LOWEST).await);
+    let lacking = seat.proved(&committee.genesis, LOWEST).await.unwrap_err();
+    assert_eq!(reason_of(&lacking), Some(ErrorReason::HeightPruned));
+    seat.proved(&committee.genesis, 2 * LOWEST).await.unwrap();
+    stop_all(vec![seat]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
