@@ -205,7 +205,7 @@ async fn submit(
     let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
     let files = [genesis.as_os_str(), handing.file.as_os_str()];
     let show = shell::command(show.into_iter().chain(files));
-    tell!("It is handed in, and may still abort. Whether it commits:\n  {show}");
+    tell!("It is handed in, which does not say that it commits. Whether it does:\n  {show}");
     Ok(())
 }
 

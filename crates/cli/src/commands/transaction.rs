@@ -117,7 +117,8 @@ impl Shown {
         let doubt = match is_final {
             true => "",
             false => {
-                " The transaction may still happen: do not pay anew, but hand in the same one again."
+                " The transaction may still happen: do not pay anew, but hand in the same one again. Only if another one of its \
+                 lane and number is certified, it never does (docs/paying.md)."
             }
         };
         let facts = json!({
@@ -171,20 +172,6 @@ pub(crate) enum Order {
 }
 
 impl Order {
-    /// What a payment with this outcome cost.
-    fn fee(&self, outcome: &Outcome) -> Option<ShownFee> {
-        match *self {
-            Self::Pay {
-                asset,
-                amount,
-                abroad,
-                ..
-            } => ShownFee::of(outcome, abroad.map(|_| (asset, amount))),
-            Self::PayNew { .. } => ShownFee::of(outcome, None),
-            Self::Open | Self::Atomic { .. } | Self::Cancel { .. } => None,
-        }
-    }
-
     fn body(&self, owner: IdentityKey, sub: u32) -> Body {
         let from = AccountId::derive(&owner, sub);
         match *self {
@@ -367,7 +354,8 @@ pub(crate) async fn carry_out(
         }
         Err(failure) => return Err(failure),
     };
-    shown.fee = shown.outcome.as_ref().and_then(|it| order.fee(it));
+    let outcome = shown.outcome.as_ref();
+    shown.fee = outcome.and_then(|it| ShownFee::of(it, &signed.transaction.body));
     if let Order::Atomic { had_committed, .. } = order {
         shown.had_committed = *had_committed;
     }

@@ -103,6 +103,20 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     assert_eq!(code, Some(10), "{told}");
     assert!(told.contains(&format!("--to {account}")), "{told}");
 
+    // A payment is called off by one of nothing with its number.
+    let with_number = |to: &str, amount: &str| {
+        let pay = ["transfer", "--lane", "5", "--sequence", "0"];
+        tx(
+            &[&pay[..], &["--to", to, "--amount", amount]].concat(),
+            &payer,
+        )
+    };
+    let own = paid["account"].as_str().unwrap();
+    let (code, told) = with_number(own, "0");
+    assert_eq!(code, Some(0), "{told}");
+    let (code, told) = with_number(account, "7");
+    assert!(code != Some(0) && told.contains("BadSequence"), "{told}");
+
     // Who has too little is told how much, and of the fees if they are what is lacking.
     let second = format!("{owner}:4000");
     for (amount, lacks_fees) in [("8", false), ("7", true)] {

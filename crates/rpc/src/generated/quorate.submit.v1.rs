@@ -2,8 +2,8 @@
 /// Request of SubmitTransaction.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SubmitTransactionRequest {
-    /// Canonical encoding of the signed transaction, 1 to 16,384 bytes. On a chain that orders opaque bytes, anything but what
-    /// begins with two bytes 0xff: on all chains that names the next committee.
+    /// Canonical encoding of the signed transaction (docs/payment-formats.md, docs/operation-formats.md), 1 to 16,384 bytes. On a
+    /// chain that orders opaque bytes, anything but what begins with two bytes 0xff: on all chains that names the next committee.
     #[prost(bytes = "bytes", tag = "1")]
     pub transaction: ::prost::bytes::Bytes,
     /// How far to wait; the call's deadline bounds it, and 30 seconds if there is none.

@@ -1,24 +1,27 @@
-//! The tables of `docs/operation-formats.md` read the operations that the code writes.
+//! The tables of `docs/operation-formats.md` and `docs/payment-formats.md` read what the code writes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 
 use quorate_settlement::simulation::Input;
 use quorate_settlement::{
     Body, Operation, ParameterChange, Parameters, SettlementStatement, SignedOperation, Signer,
 };
 use quorate_types::{
-    AccountId, AssetId, ChainId, Encode, Epoch, FeedId, Hash32, IdentityKey, InstrumentId, Round,
-    ShardId, Signature,
+    AccountId, AssetId, Body as Payment, ChainId, Encode, Epoch, FeedId, Hash32, IdentityKey,
+    IdentitySignature, InstrumentId, KeySignature, Predecessor, Round, ShardId, Signature,
+    SignedTransaction, Transaction,
 };
 
 use crate::encodings::LOG;
 
-const PAGE: &str = include_str!("../../../../docs/operation-formats.md");
+const OPERATIONS: &str = include_str!("../../../../docs/operation-formats.md");
+const PAYMENTS: &str = include_str!("../../../../docs/payment-formats.md");
 
 /// The cells of the rows of all tables whose last column has this title, each behind the title of its table's first column.
-fn rows(last: &str) -> Vec<(&'static str, Vec<&'static str>)> {
+fn rows(page: &'static str, last: &str) -> Vec<(&'static str, Vec<&'static str>)> {
     let cells = |line: &'static str| line.trim_matches('|').split('|').map(str::trim).collect();
-    let tables = PAGE.split("\n\n").filter(|part| part.starts_with('|'));
+    let tables = page.split("\n\n").filter(|part| part.starts_with('|'));
     let tables = tables.map(|table| table.lines().map(cells).collect::<Vec<Vec<_>>>());
     let tables = tables.filter(|table| table[0].last() == Some(&last));
     let rows = tables.flat_map(|table| {
@@ -124,15 +127,78 @@ fn operations() -> Vec<SignedOperation> {
     seeded.filter(is_told).chain(rare).collect()
 }
 
-#[test]
-fn every_field_stands_where_the_page_says() {
-    let rows = rows("Fields").into_iter();
+/// The page's example.
+fn payment() -> Transaction {
+    let body = Payment::Transfer {
+        from: AccountId([3; 32]),
+        to: AccountId([2; 32]),
+        asset: AssetId(0),
+        amount: 2_500_000,
+    };
+    Transaction {
+        chain: ChainId([1; 32]),
+        shard: ShardId(0),
+        access: body.touched(),
+        body,
+        dependencies: Vec::new(),
+        lane: 0,
+        sequence: 5,
+        valid_until_round: Round(u64::MAX),
+        max_fee: 9,
+    }
+}
+
+/// One of each kind that the page is about.
+fn payments() -> Vec<SignedTransaction> {
+    let (from, owner) = (AccountId([3; 32]), IdentityKey([4; 32]));
+    let (sub, asset, amount) = (6, AssetId(7), 8);
+    let send = |post| Payment::Send {
+        from,
+        destination: ShardId(11),
+        to: from,
+        asset,
+        amount,
+        reference: Hash32::ZERO,
+        post,
+    };
+    let opening = Payment::OpenAccount {
+        from,
+        owner,
+        sub,
+        asset,
+        amount,
+    };
+    let creation = Payment::CreateAccount { owner, sub };
+    let sign = |body| {
+        let dependencies = vec![Predecessor {
+            account: from,
+            lane: 12,
+            sequence: 13,
+        }];
+        let transaction = Transaction {
+            body,
+            dependencies,
+            ..payment()
+        };
+        let signature = KeySignature {
+            key_index: 0,
+            signature: IdentitySignature([5; 64]),
+        };
+        SignedTransaction::new(transaction, vec![signature])
+    };
+    let bodies = [creation, payment().body, send(false), opening, send(true)];
+    bodies.map(sign).into()
+}
+
+/// Reads these by the tables of a page, which they must use up.
+fn read_by<T: Encode + Debug>(page: &'static str, all: &[T]) {
+    let rows = rows(page, "Fields").into_iter();
     let mut reader = Reader {
         rows: rows.map(|(title, row)| ((title, row[0]), row)).collect(),
         used: BTreeSet::new(),
         read: Vec::new(),
     };
-    for signed in operations() {
+    for signed in all {
         let bytes = signed.to_bytes();
         let mut rest = &bytes[..];
         reader.value("", "Signed", &mut rest);
@@ -143,7 +209,7 @@ fn every_field_stands_where_the_page_says() {
             .replace("false", "0");
         let words = shown.split(|it: char| !it.is_alphanumeric() && !"_-".contains(it));
         let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-        let has_orders = matches!(signed.operation.body, Body::FillBatch { .. });
+        let has_orders = words.contains(&"FillBatch");
         for (name, value) in reader.read.drain(..) {
             let mut named = (0..words.len()).filter(|at| words[*at] == name);
             let has = |at: usize| {
@@ -162,8 +228,14 @@ fn every_field_stands_where_the_page_says() {
 }
 
 #[test]
+fn every_field_stands_where_the_page_says() {
+    read_by(OPERATIONS, &operations());
+    read_by(PAYMENTS, &payments());
+}
+
+#[test]
 fn groups_sign_what_the_page_says() {
-    let fronts = rows("In front of it in the message").into_iter();
+    let fronts = rows(OPERATIONS, "In front of it in the message").into_iter();
     let fronts: BTreeMap<_, _> = fronts
         .map(|(_, row)| (row[0], row[2].trim_matches('`')))
         .collect();
@@ -187,7 +259,7 @@ fn groups_sign_what_the_page_says() {
 }
 
 #[test]
-fn the_example_has_its_bytes_and_its_id() {
+fn the_examples_have_their_bytes_and_their_ids() {
     let operation = Operation {
         chain: ChainId([1; 32]),
         shard: ShardId(0),
@@ -205,10 +277,14 @@ fn the_example_has_its_bytes_and_its_id() {
             destination: Hash32([3; 32]),
         },
     };
-    let example = PAGE.split("```").nth(1).unwrap().split_whitespace().skip(1);
-    assert_eq!(example.collect::<String>(), digits(&operation.to_bytes()));
-    let id = operation.id();
-    assert!(PAGE.contains(&format!("Its id is `{id}`")), "{id}");
+    for (page, bytes, id) in [
+        (OPERATIONS, operation.to_bytes(), operation.id()),
+        (PAYMENTS, payment().to_bytes(), Hash32(payment().id().0)),
+    ] {
+        let example = page.split("```").nth(1).unwrap().split_whitespace().skip(1);
+        assert_eq!(example.collect::<String>(), digits(&bytes));
+        assert!(page.contains(&format!("Its id is `{id}`")), "{id}");
+    }
 }
 
 /// The largest of 128 bits count from the other end.

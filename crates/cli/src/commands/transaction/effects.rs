@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_types::{AssetId, BalanceDelta, Bucket, Delta, MarketEvent, Outcome};
+use quorate_types::{BalanceDelta, Body, Bucket, Delta, MarketEvent, Outcome};
 use serde::Serialize;
 
 /// What a transaction did to an account's balance of an asset.
@@ -76,16 +76,21 @@ pub(crate) struct ShownFee {
 }
 
 impl ShownFee {
-    /// What accounts lost by a payment and neither others got nor was `sent` to another shard. None if that is nothing, and on markets.
-    pub(crate) fn of(outcome: &Outcome, sent: Option<(AssetId, u128)>) -> Option<Self> {
+    /// What the payer lost by a payment besides its amount. None if that is nothing, and on markets.
+    pub(crate) fn of(outcome: &Outcome, body: &Body) -> Option<Self> {
         let Outcome::Applied { deltas } = outcome else {
             return None;
         };
-        let mut sums = BTreeMap::new();
-        if let Some((asset, amount)) = sent {
-            sums.insert(asset, i128::try_from(amount).ok()?);
-        }
-        for delta in deltas {
+        let paid = match *body {
+            Body::Transfer { from, to, .. } if from == to => None,
+            Body::Transfer { asset, amount, .. }
+            | Body::Send { asset, amount, .. }
+            | Body::OpenAccount { asset, amount, .. } => Some((asset, amount.try_into().ok()?)),
+            _ => return None,
+        };
+        let mut sums: BTreeMap<_, i128> = paid.into_iter().collect();
+        // A new account also gets what was kept for it.
+        for delta in deltas.iter().filter(|delta| delta.change < 0) {
             let sum = sums.entry(delta.asset).or_default();
             *sum = delta.change.checked_add(*sum)?;
         }
@@ -128,5 +133,46 @@ impl ShownWithdrawal {
 
     pub(crate) fn text(&self) -> String {
         format!("number {}, to {}", self.number, self.destination)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_types::{AccountId, AssetId, IdentityKey};
+
+    use super::*;
+
+    #[test]
+    fn the_fee_is_what_the_payer_loses_besides_the_amount() {
+        let (from, owner) = (AccountId([0; 32]), IdentityKey([2; 32]));
+        let (to, asset, amount) = (AccountId::derive(&owner, 0), AssetId(0), 5);
+        let fee = |body: &Body, changes: &[i128]| {
+            let deltas = [from, to].into_iter().zip(changes);
+            let deltas = deltas.map(|(account, &change)| Delta {
+                account,
+                asset,
+                change,
+            });
+            let deltas = deltas.collect();
+            ShownFee::of(&Outcome::Applied { deltas }, body).map(|fee| fee.atoms)
+        };
+        let opening = Body::OpenAccount {
+            from,
+            owner,
+            sub: 0,
+            asset,
+            amount,
+        };
+        for kept in [0, 3, 300] {
+            assert_eq!(fee(&opening, &[-15, 5 + kept]).unwrap(), "10");
+        }
+        let transfer = |to| Body::Transfer {
+            from,
+            to,
+            asset,
+            amount,
+        };
+        assert_eq!(fee(&transfer(from), &[-10]).unwrap(), "10");
+        assert_eq!(fee(&transfer(to), &[-5, 5]), None);
     }
 }
