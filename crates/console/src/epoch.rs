@@ -72,6 +72,13 @@ pub async fn losses(client: &Client, trust: &Trust) -> Result<(Certificate, Loss
     let answer = answer
         .map_err(|status| client.refused(&status))?
         .into_inner();
+    if answer.certificate.is_none() {
+        let error = anyhow!(
+            "{} has no certificate yet: ask again, or another validator of that shard",
+            client.endpoint()
+        );
+        return Err(Failure::new(Kind::Incomplete, error));
+    }
     let losses = answer.losses.iter().map(|loss| Loss {
         epoch: Epoch(loss.epoch),
         last: Height(loss.last_height),

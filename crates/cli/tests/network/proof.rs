@@ -113,4 +113,11 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
         code(&["proof", "verify", &genesis, "--genesis", &genesis]),
         Some(3)
     );
+
+    // A validator that has nothing yet is behind, and no liar.
+    std::fs::remove_dir_all(committee.path("validator-1/data")).unwrap();
+    committee.run_with(1, &["--lost-disk"]);
+    let story = || committee.log(1);
+    until("it answers", story, async || code(&losses) != Some(4)).await;
+    assert_eq!(code(&losses), Some(11));
 }
