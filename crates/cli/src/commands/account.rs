@@ -170,17 +170,21 @@ impl ShownBalance {
 }
 
 #[derive(Serialize)]
-struct ShownLane {
+pub(super) struct ShownLane {
     lane: u16,
     next_sequence: u64,
 }
 
 impl ShownLane {
-    const fn new((lane, next): (&u16, &u64)) -> Self {
+    pub(super) const fn new((lane, next): (&u16, &u64)) -> Self {
         Self {
             lane: *lane,
             next_sequence: *next,
         }
+    }
+
+    pub(super) fn text(&self) -> String {
+        format!("{:<5} next sequence {}", self.lane, self.next_sequence)
     }
 }
 
@@ -342,10 +346,7 @@ fn text(shown: &Shown) -> String {
     }
     text.extend(shown.market.as_ref().map(ShownTrading::text));
     for lane in &shown.lanes {
-        text.push_str(&format!(
-            "lane {:<5} next sequence {}\n",
-            lane.lane, lane.next_sequence
-        ));
+        text.push_str(&format!("lane {}\n", lane.text()));
     }
     text
 }

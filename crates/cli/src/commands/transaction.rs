@@ -118,7 +118,7 @@ impl Shown {
             true => "",
             false => {
                 " The transaction may still happen: do not pay anew, but hand in the same one again. Only if another one of its \
-                 lane and number is certified, it never does (docs/paying.md)."
+                 account, lane and number is applied, it never does (docs/paying.md)."
             }
         };
         let facts = json!({

@@ -54,6 +54,10 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
     let certified_height = shown["certified_height"].as_u64();
     assert_eq!(shown["height"], 1);
     assert!(certified_height > Some(1), "{shown}");
+    let (own, file) = (paid["account"].as_str().unwrap(), path("payer.proof"));
+    let shown = run(&[&["proof", "get", "account", own, "--out", &file][..], &at].concat());
+    let next = paid["sequence"].as_u64().unwrap() + 1;
+    assert_eq!(shown["lanes"][0]["next_sequence"], next, "{shown}");
     let chain = run(&["--endpoint", &endpoint, "status"])["chain_id"].clone();
     let certificate = run(&["--endpoint", &endpoint, "certificate", "show"]);
     // A chain alone is never lost, and proves that too.

@@ -11,7 +11,7 @@ use quorate_settlement::Ethereum;
 use quorate_types::{Account, Claim, Decode, Encode, EntryKey, Outcome, Receipt};
 use serde::Serialize;
 
-use crate::commands::account::ShownBalance;
+use crate::commands::account::{ShownBalance, ShownLane};
 use crate::commands::transaction::{ShownDelta, ShownEvent, ShownWithdrawal};
 
 /// What a file proves.
@@ -45,6 +45,7 @@ enum ShownClaim {
         sub: u32,
         free: Vec<ShownBalance>,
         held: Vec<ShownBalance>,
+        lanes: Vec<ShownLane>,
     },
     NoAccount {
         account: String,
@@ -135,6 +136,7 @@ impl ShownClaim {
             sub: account.sub,
             free: account.free.iter().map(ShownBalance::new).collect(),
             held: account.held.iter().map(ShownBalance::new).collect(),
+            lanes: account.lanes.iter().map(ShownLane::new).collect(),
         }
     }
 
@@ -163,6 +165,7 @@ impl ShownClaim {
                 sub,
                 free,
                 held,
+                lanes,
             } => {
                 let mut lines = vec![
                     ("proved", format!("what account {account} has")),
@@ -170,6 +173,7 @@ impl ShownClaim {
                 ];
                 lines.extend(free.iter().map(|balance| ("free", balance.text())));
                 lines.extend(held.iter().map(|balance| ("held", balance.text())));
+                lines.extend(lanes.iter().map(|lane| ("lane", lane.text())));
                 lines
             }
             Self::NoAccount { account } => {
