@@ -117,8 +117,8 @@ impl Shown {
         let doubt = match is_final {
             true => "",
             false => {
-                " The transaction may still happen: do not pay anew, but hand in the same one again. Only if another one of its \
-                 account, lane and number is applied, it never does (docs/paying.md)."
+                " The transaction may still happen: do not pay anew, but hand in the same one again. It never does once another one of its \
+                 account, lane and number is applied (docs/paying.md)."
             }
         };
         let facts = json!({

@@ -115,7 +115,8 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let (code, told) = with_number(own, "0");
     assert_eq!(code, Some(0), "{told}");
     let (code, told) = with_number(account, "7");
-    assert!(code != Some(0) && told.contains("BadSequence"), "{told}");
+    assert_eq!(code, Some(10), "{told}");
+    assert!(told.contains("BadSequence"), "{told}");
 
     // Who has too little is told how much, and of the fees if they are what is lacking.
     let second = format!("{owner}:4000");
