@@ -117,6 +117,10 @@ fn serve(nodes: Arc<Mutex<Nodes>>) -> String {
             if lies && body.contains("eth_getStorageAt") {
                 answer = answer.map(|answer| answer.replace(&number(1), &number(2)));
             }
+            if lies && body.contains("eth_getLogs") {
+                let [first, second] = [0, 1].map(|at| format!("\"0x{}\"", number(at)));
+                answer = answer.map(|answer| answer.replace(&first, &second));
+            }
             if request.url() == "/other" && body.contains("\"0x2\"") {
                 answer = Some(json!({ "result": format!("0x{}", "07".repeat(32)) }).to_string());
             }
@@ -237,6 +241,10 @@ fn main() {
     assert!(to_token.contains("the token's own contract"), "{to_token}");
     let foreign = quorate.told(&format!("{withdraw}/other")).unwrap_err();
     assert!(foreign.contains("is open for chain 0707"), "{foreign}");
+    nodes.lock().unwrap().held = (PAID_OUT - 1).into();
+    let short = quorate.told(&withdraw).unwrap_err();
+    assert!(short.contains("the vault holds 299 atoms"), "{short}");
+    nodes.lock().unwrap().held = PAID_OUT.into();
     let refused = quorate.told(&withdraw).unwrap_err();
     let release = format!("margin release --asset {ASSET} --amount {PAID_OUT} {from}");
     assert!(refused.trim_end().ends_with(&release), "{refused}");

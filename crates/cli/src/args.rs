@@ -51,7 +51,8 @@ pub(crate) use config::{ConfigCommand, ConfigFileArgs, ConfigJoinArgs, ConfigNew
 pub(crate) use db::{DbCommand, DbPruneArgs, DbVerifyArgs, Pin};
 pub(crate) use epoch::{EpochCommand, NameArgs, NextArgs, SeatArgs, TurnArgs};
 pub(crate) use ethereum::{
-    EthereumCommand, EthereumRelayArgs, EthereumSettingsArgs, EthereumWithdrawArgs,
+    EthereumCommand, EthereumRelayArgs, EthereumSettingsArgs, EthereumStatusArgs,
+    EthereumWithdrawArgs,
 };
 pub(crate) use explore::ExploreArgs;
 pub(crate) use genesis::{GenesisCommand, GenesisNewArgs};

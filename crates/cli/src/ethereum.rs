@@ -1,7 +1,9 @@
 //! `quorate ethereum`: between a market and its vault on Ethereum.
 
+mod http;
 mod nodes;
 mod relay;
+mod search;
 mod settings;
 mod status;
 mod withdraw;
@@ -17,7 +19,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match command {
         EthereumCommand::Settings(args) => settings::run(args, json).await,
-        EthereumCommand::Status { trust } => status::run(&trust, endpoint, json).await,
+        EthereumCommand::Status(args) => status::run(&args, endpoint, json).await,
         EthereumCommand::Relay(args) => relay::run(args, endpoint).await,
         EthereumCommand::Withdraw(args) => Box::pin(withdraw::run(&args, endpoint, json)).await,
     }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use quorate_console::client::listener;
 use quorate_ethereum::keccak256;
 use quorate_types::{AssetId, EthereumAddress, Hash32};
 
@@ -10,15 +11,16 @@ use super::parse::{asset_id, atoms, hexadecimal};
 use super::transaction::SigningArgs;
 use super::trust::TrustArgs;
 
+/// Addresses of nodes may have a key in them, which others on the machine would see in a command line.
+const BEACON: &str = "QUORATE_ETHEREUM_BEACON";
+const EXECUTION: &str = "QUORATE_ETHEREUM_EXECUTION";
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum EthereumCommand {
     /// Prints what a new market's settings say of Ethereum: the vault, the forks, and a final block to begin with.
     Settings(EthereumSettingsArgs),
     /// Shows which vault a market has, and what it knows of Ethereum, proved.
-    Status {
-        #[command(flatten)]
-        trust: TrustArgs,
-    },
+    Status(EthereumStatusArgs),
     /// Brings a market Ethereum's blocks and the vault's deposits; trusted with nothing, and as many as you like.
     Relay(EthereumRelayArgs),
     /// Takes free balance out of a market. The vault pays it to an address on Ethereum, once somebody hands it the proof.
@@ -28,7 +30,7 @@ pub(crate) enum EthereumCommand {
 #[derive(Debug, Args)]
 pub(crate) struct EthereumSettingsArgs {
     /// A beacon node. What it says of the first block is believed for ever: ask several.
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", env = BEACON, hide_env_values = true)]
     pub(crate) beacon: String,
     /// The vault's address: 0x and 40 hexadecimal digits.
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
@@ -39,14 +41,27 @@ pub(crate) struct EthereumSettingsArgs {
 }
 
 #[derive(Debug, Args)]
+pub(crate) struct EthereumStatusArgs {
+    /// An execution node of Ethereum's, which is asked whether the vault is open for this chain, and how many final deposits wait for
+    /// a relayer.
+    #[arg(long, value_name = "URL", env = EXECUTION, hide_env_values = true)]
+    pub(crate) execution: Option<String>,
+    #[command(flatten)]
+    pub(crate) trust: TrustArgs,
+}
+
+#[derive(Debug, Args)]
 pub(crate) struct EthereumRelayArgs {
+    /// A validator of the market, instead of --endpoint. Several are used in turn, so that none is missed when it is away.
+    #[arg(long = "validator", value_name = "URL", value_parser = listener)]
+    pub(crate) validators: Vec<String>,
     /// A beacon node with the light clients' part of the standard API.
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", env = BEACON, hide_env_values = true)]
     pub(crate) beacon: String,
     /// An execution node with `eth_getProof` and `eth_getLogs`.
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", env = EXECUTION, hide_env_values = true)]
     pub(crate) execution: String,
-    /// The block in which the vault was made: its deposits are looked for from there on.
+    /// The block in which the vault was made: no deposit is looked for before it.
     #[arg(long, value_name = "BLOCK", default_value_t = 0)]
     pub(crate) since: u64,
     /// How often to look whether there is something to bring.
@@ -71,9 +86,9 @@ pub(crate) struct EthereumWithdrawArgs {
     /// The asset, of those that the vault lists: it cannot pay others.
     #[arg(long, default_value = "0", value_parser = asset_id)]
     pub(crate) asset: AssetId,
-    /// An execution node of Ethereum's, which is asked first whether the vault is open for this chain, and lists the asset. Without
-    /// it nothing checks that.
-    #[arg(long, value_name = "URL")]
+    /// An execution node of Ethereum's, which is asked first whether the vault is open for this chain, lists the asset, and holds
+    /// so much of it. Without it nothing checks that.
+    #[arg(long, value_name = "URL", env = EXECUTION, hide_env_values = true)]
     pub(crate) execution: Option<String>,
     /// How many atoms.
     #[arg(long, value_parser = some_atoms)]

@@ -1,17 +1,9 @@
 //! Ethereum's nodes: their standard APIs, in JSON. Nothing that they say is believed but by those who begin with it.
 
-use std::time::Duration;
+use std::ops::RangeInclusive;
 
-use anyhow::{Context, anyhow, bail, ensure};
-use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::Request;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
+use anyhow::{Context, anyhow, ensure};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::tls;
 use quorate_ethereum::api::{AccountProof, Answer, Hex, LightClientBootstrap, LightClientUpdate};
 use quorate_ethereum::{Deposit, keccak256};
 use quorate_types::{AssetId, ChainId, EthereumAddress, Hash32, IdentityKey};
@@ -19,66 +11,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-/// Longest answer that is read, in bytes: an update of the main network has 70,000.
-const ANSWER_BYTES_MAX: usize = 4 << 20;
-/// How long an answer may take.
-const DEADLINE: Duration = Duration::from_secs(30);
-
-/// A node that answers over HTTP.
-struct Node {
-    url: String,
-    client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
-}
-
-impl Node {
-    fn new(url: &str) -> anyhow::Result<Self> {
-        ensure!(
-            url.starts_with("http://") || url.starts_with("https://"),
-            "{url} is no address: http://HOST:PORT or https://HOST is needed"
-        );
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls::settings()?)
-            .https_or_http()
-            .enable_http1()
-            .build();
-        Ok(Self {
-            url: url.trim_end_matches('/').to_owned(),
-            client: Client::builder(TokioExecutor::new()).build(connector),
-        })
-    }
-
-    async fn ask<T: DeserializeOwned>(
-        &self,
-        path: &str,
-        question: Option<Value>,
-    ) -> anyhow::Result<T> {
-        let url = format!("{}{path}", self.url);
-        let request = Request::builder()
-            .uri(&url)
-            .method(if question.is_some() { "POST" } else { "GET" })
-            .header("accept", "application/json")
-            .header("content-type", "application/json");
-        let body = question.map_or_else(Bytes::new, |question| question.to_string().into());
-        let request = request.body(Full::new(body));
-        let request = request.with_context(|| format!("{url} is no address"))?;
-        let answer = tokio::time::timeout(DEADLINE, async {
-            let answer = self.client.request(request).await?;
-            let status = answer.status();
-            let body = Limited::new(answer.into_body(), ANSWER_BYTES_MAX);
-            let body = body.collect().await.map_err(|error| anyhow!(error))?;
-            Ok::<_, anyhow::Error>((status, body.to_bytes()))
-        });
-        let answer = answer
-            .await
-            .with_context(|| format!("{url} does not answer"))?;
-        let (status, body) = answer.with_context(|| format!("cannot read {url}"))?;
-        if !status.is_success() {
-            let start: String = String::from_utf8_lossy(&body).chars().take(200).collect();
-            bail!("{url} answers {status}: {start}");
-        }
-        serde_json::from_slice(&body).with_context(|| format!("{url} answers something else"))
-    }
-}
+use super::http::Node;
 
 /// A node that follows Ethereum's beacon chain.
 pub(super) struct BeaconNode(Node);
@@ -95,7 +28,7 @@ struct Header {
 
 impl BeaconNode {
     pub(super) fn new(url: &str) -> anyhow::Result<Self> {
-        Node::new(url).map(Self)
+        Node::new(url, "--beacon").map(Self)
     }
 
     async fn get<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
@@ -159,19 +92,44 @@ struct Said {
 
 #[derive(Deserialize)]
 struct Log {
+    /// Which event it is, and the deposit's number.
+    topics: [Hex<32>; 2],
+    /// Key, number of the account, asset and amount, each in 32 bytes.
     data: Hex<128>,
+}
+
+impl Log {
+    fn deposit(&self) -> Option<Deposit> {
+        let data = &self.data.0;
+        Some(Deposit {
+            number: number_in(&self.topics[1].0)?,
+            owner: IdentityKey(*data.first_chunk()?),
+            sub: number_in(&data[32..64])?,
+            asset: AssetId(number_in(&data[64..96])?),
+            amount: number_in(&data[96..])?,
+        })
+    }
 }
 
 impl ExecutionNode {
     pub(super) fn new(url: &str, vault: EthereumAddress) -> anyhow::Result<Self> {
-        let node = Node::new(url)?;
+        let node = Node::new(url, "--execution")?;
         Ok(Self { node, vault })
+    }
+
+    /// Asks about this vault from now on.
+    pub(super) const fn turn_to(&mut self, vault: EthereumAddress) {
+        self.vault = vault;
     }
 
     async fn call<T: DeserializeOwned>(&self, method: &str, params: Value) -> anyhow::Result<T> {
         let question = json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": params });
         let said: Said = self.node.ask("", Some(question)).await?;
-        ensure!(said.error.is_null(), "{method} is refused: {}", said.error);
+        ensure!(
+            said.error.is_null(),
+            "{method} is refused: {}",
+            self.node.quoted(&said.error.to_string())
+        );
         serde_json::from_value(said.result)
             .with_context(|| format!("{method} answers something else"))
     }
@@ -183,28 +141,29 @@ impl ExecutionNode {
         Ok(word.0)
     }
 
-    /// How many deposits the vault had after a block: the length of the array that stands first in its storage.
-    pub(super) async fn count(&self, block: u64) -> anyhow::Result<u64> {
-        let word = self.stored("0", &format!("0x{block:x}")).await?;
-        let (high, low) = word.split_at(24);
-        ensure!(
-            high.iter().all(|byte| *byte == 0),
-            "the vault is another contract"
-        );
-        Ok(low.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
+    /// How many deposits the vault had after a block, or the newest final one: the length of the array that stands first in its
+    /// storage.
+    pub(super) async fn count(&self, block: Option<u64>) -> anyhow::Result<u64> {
+        let block = block.map_or_else(|| "finalized".to_owned(), |block| format!("0x{block:x}"));
+        number_in(&self.stored("0", &block).await?).context("the vault is another contract")
     }
 
-    /// Requires that the vault is open for this chain, by the third place of its storage: it pays for no other's withdrawals.
+    /// The chain that the vault is open for, by the third place of its storage.
+    pub(super) async fn open_for(&self) -> anyhow::Result<Option<ChainId>> {
+        let chain = self.stored("2", "latest").await?;
+        Ok((chain != [0; 32]).then_some(ChainId(chain)))
+    }
+
+    /// Requires that the vault is open for this chain: it pays for no other's withdrawals.
     pub(super) async fn require_open_for(&self, chain: ChainId) -> Result<(), Failure> {
         let vault = self.vault;
-        let error = match self.stored("2", "latest").await.or_fail(Kind::Endpoint)? {
-            found if found == chain.0 => return Ok(()),
-            found if found == [0; 32] => anyhow!(
+        let error = match self.open_for().await.or_fail(Kind::Endpoint)? {
+            Some(found) if found == chain => return Ok(()),
+            None => anyhow!(
                 "the vault 0x{vault} is not open, or --execution is a node of another network"
             ),
-            found => anyhow!(
-                "the vault 0x{vault} is open for chain {}, and pays nothing of this one, {chain}: each genesis needs a vault of its own",
-                ChainId(found)
+            Some(found) => anyhow!(
+                "the vault 0x{vault} is open for chain {found}, and pays nothing of this one, {chain}: each genesis needs a vault of its own"
             ),
         };
         Err(Failure::new(Kind::Usage, error))
@@ -225,51 +184,46 @@ impl ExecutionNode {
         Ok(self.stored(&place.to_hex(), "latest").await? != [0; 32])
     }
 
-    /// A deposit, as the vault told of it.
-    pub(super) async fn deposit(&self, number: u64, blocks: (u64, u64)) -> anyhow::Result<Deposit> {
+    /// Atoms of a token that the vault holds now.
+    pub(super) async fn holds(&self, token: EthereumAddress) -> anyhow::Result<u128> {
+        let function = hex::encode(&keccak256(&[b"balanceOf(address)"]).0[..4]);
+        let data = format!("0x{function}{:0>64}", self.vault.to_hex());
+        let params = json!([{ "to": format!("0x{token}"), "data": data }, "latest"]);
+        let word: Hex<32> = self.call("eth_call", params).await?;
+        Ok(number_in(&word.0).unwrap_or(u128::MAX))
+    }
+
+    /// A deposit and the one before it, as far as the vault told of them in these blocks.
+    pub(super) async fn deposits(
+        &self,
+        number: u64,
+        blocks: RangeInclusive<u64>,
+    ) -> anyhow::Result<Vec<Deposit>> {
         let event = keccak256(&[b"Deposited(uint64,bytes32,uint32,uint32,uint128)"]);
+        let numbers = (number.saturating_sub(1)..=number).map(|number| format!("0x{number:064x}"));
         let filter = json!({
             "address": format!("0x{}", self.vault),
-            "fromBlock": format!("0x{:x}", blocks.0),
-            "toBlock": format!("0x{:x}", blocks.1),
-            "topics": [format!("0x{event}"), format!("0x{number:064x}")],
+            "fromBlock": format!("0x{:x}", blocks.start()),
+            "toBlock": format!("0x{:x}", blocks.end()),
+            "topics": [format!("0x{event}"), Vec::from_iter(numbers)],
         });
-        let logs: Vec<Value> = self.call("eth_getLogs", json!([filter])).await?;
-        let log = logs.into_iter().next();
-        let log = log.with_context(|| {
-            format!(
-                "no event tells of deposit {number} from block {} on: see --since",
-                blocks.0
-            )
-        })?;
-        let Log { data } = serde_json::from_value(log)?;
-        Ok(read_deposit(number, &data.0))
+        let logs: Vec<Log> = self.call("eth_getLogs", json!([filter])).await?;
+        let deposits = logs.iter().map(Log::deposit).collect::<Option<_>>();
+        deposits.context("eth_getLogs answers with an event that is no deposit")
     }
 
     /// The proof of a deposit after a block.
     pub(super) async fn proof(&self, number: u64, block: u64) -> anyhow::Result<AccountProof> {
         let (vault, place) = (format!("0x{}", self.vault), Deposit::place(number));
         let params = json!([vault, [format!("0x{place}")], format!("0x{block:x}")]);
-        self.call("eth_getProof", params).await
+        let proof = self.call("eth_getProof", params).await;
+        proof.with_context(|| format!("no proof for block {block}, the newest final one: does the execution node prove states that are an hour old?"))
     }
 }
 
-/// The event's data: key, number of the account, asset and amount, each in 32 bytes.
-fn read_deposit(number: u64, data: &[u8; 128]) -> Deposit {
-    let word = |at: usize| {
-        let mut low = [0; 16];
-        low.copy_from_slice(&data[32 * at + 16..32 * at + 32]);
-        u128::from_be_bytes(low)
-    };
-    // What does not fit is no deposit of the vault's: its hash will not be the one that is proved.
-    let short = |at| u32::try_from(word(at)).unwrap_or(u32::MAX);
-    let mut owner = [0; 32];
-    owner.copy_from_slice(&data[..32]);
-    Deposit {
-        number,
-        owner: IdentityKey(owner),
-        sub: short(1),
-        asset: AssetId(short(2)),
-        amount: word(3),
-    }
+/// The number in a word, if it fits.
+fn number_in<N: TryFrom<u128>>(word: &[u8]) -> Option<N> {
+    let (high, low) = word.split_last_chunk()?;
+    let number = N::try_from(u128::from_be_bytes(*low)).ok()?;
+    high.iter().all(|byte| *byte == 0).then_some(number)
 }

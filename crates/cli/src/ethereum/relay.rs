@@ -15,10 +15,11 @@ use quorate_files::config::Log;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, SubmitTransactionResponse, WaitFor};
 use quorate_rpc::types::v1::receipt::Outcome;
 use quorate_settlement::{Body, Ethereum, SignedOperation};
-use quorate_types::{ChainId, Encode, EthereumForks, ShardId};
+use quorate_types::{ChainId, Encode, EthereumAddress, EthereumForks, ShardId};
 use tracing::{info, warn};
 
 use super::nodes::{BeaconNode, ExecutionNode};
+use super::search::Search;
 use super::status::known;
 use crate::args::EthereumRelayArgs;
 use crate::commands::run::Stop;
@@ -31,15 +32,20 @@ pub(super) async fn run(args: EthereumRelayArgs, endpoint: &str) -> Result<(), F
     };
     log::start(&log).or_fail(Kind::Usage)?;
     let mut stop = Stop::watch(args.exit_with_parent)?;
-    let market = Client::connect(endpoint).await?;
-    let vault = known(&market).await?.vault;
+    let validators = match args.validators {
+        none if none.is_empty() => vec![endpoint.to_owned()],
+        validators => validators,
+    };
+    let (at, market, vault) = first_to_answer(&validators).await?;
     let mut carrier = Carrier {
         beacon: BeaconNode::new(&args.beacon).or_fail(Kind::Usage)?,
         execution: ExecutionNode::new(&args.execution, vault).or_fail(Kind::Usage)?,
-        since: args.since,
-        is_open: false,
+        search: Search::new(args.since),
+        open: None,
         committees: BTreeMap::new(),
         market,
+        validators,
+        at,
     };
     let interval = Duration::from_millis(args.interval_ms);
     info!(%vault, "relaying");
@@ -50,14 +56,39 @@ pub(super) async fn run(args: EthereumRelayArgs, endpoint: &str) -> Result<(), F
     Ok(())
 }
 
+/// Its place, a connection to it, and the vault that it names.
+async fn first_to_answer(
+    validators: &[String],
+) -> Result<(usize, Client, EthereumAddress), Failure> {
+    let mut at = 0;
+    loop {
+        let asked = async {
+            let market = connect(&validators[at]).await?;
+            let vault = known(&market).await?.vault;
+            Ok((at, market, vault))
+        };
+        match asked.await {
+            Err(failure) if at + 1 < validators.len() => warn!("{failure}"),
+            last => return last,
+        }
+        at += 1;
+    }
+}
+
+async fn connect(validator: &str) -> Result<Client, Failure> {
+    Client::connect_by(validator, "--endpoint URL, or --validator URL").await
+}
+
 struct Carrier {
+    validators: Vec<String>,
+    /// The place of the one that was last turned to.
+    at: usize,
     market: Client,
     beacon: BeaconNode,
     execution: ExecutionNode,
-    /// The vault's first block.
-    since: u64,
-    /// Whether the vault was seen to be open for the market's chain. That never changes.
-    is_open: bool,
+    search: Search,
+    /// A vault, and the chain that it was seen to be open for. That never changes.
+    open: Option<(EthereumAddress, ChainId)>,
     /// Sync committees by period, as far as they were needed.
     committees: BTreeMap<u64, SyncCommittee>,
 }
@@ -66,19 +97,34 @@ impl Carrier {
     async fn run(&mut self, interval: Duration) -> std::convert::Infallible {
         loop {
             match self.carry().await {
-                Ok(true) => {}
-                Ok(false) => tokio::time::sleep(interval).await,
-                Err(failure) => {
-                    warn!("{failure}");
-                    tokio::time::sleep(interval).await;
-                }
+                Ok(true) => continue,
+                Ok(false) => {}
+                Err(failure) => warn!("{failure}"),
+            }
+            tokio::time::sleep(interval).await;
+            self.turn().await;
+        }
+    }
+
+    /// Goes over to the next validator that can be reached. One that is cut off, has left, or lies may answer as if nothing were missing.
+    async fn turn(&mut self) {
+        for _ in 1..self.validators.len() {
+            self.at = (self.at + 1) % self.validators.len();
+            match connect(&self.validators[self.at]).await {
+                Ok(market) => return self.market = market,
+                Err(failure) => warn!("{failure}"),
             }
         }
     }
 
     /// Brings the next thing that the market lacks. Whether there was one.
     async fn carry(&mut self) -> Result<bool, Failure> {
-        let Ethereum { forks, client, .. } = known(&self.market).await?;
+        let Ethereum {
+            vault,
+            forks,
+            client,
+        } = known(&self.market).await?;
+        self.execution.turn_to(vault);
         let news = self.beacon.finality().await.or_fail(Kind::Endpoint)?;
         let missing = client.missing_period();
         if forks.period(news.signature_slot.0) >= missing {
@@ -97,15 +143,15 @@ impl Carrier {
             return Ok(true);
         }
         // The market would credit another chain's deposits as its own.
-        if !self.is_open {
-            let (chain, _) = self.chain().await?;
+        let (chain, _) = self.chain().await?;
+        if self.open != Some((vault, chain)) {
             self.execution.require_open_for(chain).await?;
-            self.is_open = true;
+            self.open = Some((vault, chain));
         }
         if client.states().iter().all(|state| state.slot != slot) {
             return Ok(false);
         }
-        let count = self.execution.count(block).await;
+        let count = self.execution.count(Some(block)).await;
         if client.deposits() >= count.or_fail(Kind::Endpoint)? {
             return Ok(false);
         }
@@ -129,10 +175,11 @@ impl Carrier {
         Ok(())
     }
 
-    async fn deposit(&self, before: &Known, slot: u64, block: u64) -> Result<(), Failure> {
+    async fn deposit(&mut self, before: &Known, slot: u64, block: u64) -> Result<(), Failure> {
         let number = before.deposits();
         let found = async {
-            let deposit = self.execution.deposit(number, (self.since, block)).await?;
+            let events = async |blocks| self.execution.deposits(number, blocks).await;
+            let deposit = self.search.find(number, block, events).await?;
             let proof = self.execution.proof(number, block).await?;
             Ok::<_, anyhow::Error>(proof.to_proof(deposit, slot)?)
         };

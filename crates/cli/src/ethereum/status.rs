@@ -5,10 +5,11 @@ use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_settlement::{Clock, Ethereum};
-use quorate_types::EntryKey;
+use quorate_types::{ChainId, EntryKey};
 use serde::Serialize;
 
-use crate::args::TrustArgs;
+use super::nodes::ExecutionNode;
+use crate::args::EthereumStatusArgs;
 use crate::commands::entry::stated;
 use crate::commands::operation::Market;
 
@@ -28,11 +29,51 @@ struct Status {
     withdrawals: u64,
     /// Whose word the key is that all this is proved under.
     trusted: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    execution: Option<Said>,
 }
 
-pub(super) async fn run(trust: &TrustArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
-    let market = Market::look(endpoint, trust).await?;
+/// What an execution node says of the vault. Nothing proves it.
+#[derive(Serialize)]
+struct Said {
+    /// Whether it is open for this chain.
+    open: bool,
+    /// Final deposits that the market lacks.
+    waiting: u64,
+}
+
+impl Said {
+    async fn ask(node: &ExecutionNode, chain: ChainId, credited: u64) -> anyhow::Result<Self> {
+        Ok(Self {
+            open: node.open_for().await? == Some(chain),
+            waiting: node.count(None).await?.saturating_sub(credited),
+        })
+    }
+
+    fn text(&self) -> String {
+        if !self.open {
+            return "the vault is NOT open for this chain: pay nothing in".to_owned();
+        }
+        format!(
+            "the vault is open for this chain; final deposits that wait for a relayer: {}",
+            self.waiting
+        )
+    }
+}
+
+pub(super) async fn run(
+    args: &EthereumStatusArgs,
+    endpoint: &str,
+    json: bool,
+) -> Result<(), Failure> {
+    let market = Market::look(endpoint, &args.trust).await?;
     let known = proved(&market).await?;
+    let mut execution = None;
+    if let Some(url) = &args.execution {
+        let node = ExecutionNode::new(url, known.vault).or_fail(Kind::Usage)?;
+        let said = Said::ask(&node, market.chain(), known.client.deposits()).await;
+        execution = Some(said.or_fail(Kind::Endpoint)?);
+    }
     let status = Status {
         vault: format!("0x{}", known.vault),
         final_slot: known.client.slot(),
@@ -40,15 +81,19 @@ pub(super) async fn run(trust: &TrustArgs, endpoint: &str, json: bool) -> Result
         deposits: known.client.deposits(),
         withdrawals: withdrawals(&market).await?,
         trusted: market.trust.source,
+        execution,
     };
     output::print(json, &status, |status| {
-        output::list([
+        let said = status.execution.as_ref();
+        let said = said.map(|said| ("node says", said.text()));
+        let proved = [
             ("vault", status.vault.clone()),
             ("final slot", status.final_slot.to_string()),
             ("deposits", status.deposits.to_string()),
             ("withdrawals", status.withdrawals.to_string()),
             ("verified", format!("yes, trusting {}", status.trusted)),
-        ])
+        ];
+        output::list(Vec::from_iter(proved.into_iter().chain(said)))
     })?;
     Ok(())
 }

@@ -67,7 +67,7 @@ pub(super) async fn run(
     if let Some(url) = execution {
         let node = ExecutionNode::new(url, vault).or_fail(Kind::Usage)?;
         let pays = async {
-            require_pays(&node, market.chain(), *asset, *to).await?;
+            require_pays(&node, market.chain(), args).await?;
             require_unpaid(&node, &market).await
         };
         pays.await
@@ -111,20 +111,25 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// The market debits whatever is asked, and the vault pays only for its own chain, and the assets that it lists.
+/// The market debits whatever is asked, and the vault pays only for its own chain, the assets that it lists, and what it holds.
 async fn require_pays(
     node: &ExecutionNode,
     chain: ChainId,
-    asset: AssetId,
-    to: EthereumAddress,
+    args: &EthereumWithdrawArgs,
 ) -> Result<(), Failure> {
+    let (asset, to, amount) = (args.asset, args.to, args.amount);
     node.require_open_for(chain).await?;
     let error = match node.token(asset).await.or_fail(Kind::Endpoint)? {
         None => anyhow!("the vault does not list asset {asset}"),
         Some(token) if token == to => {
             anyhow!("0x{to} is the token's own contract, not somebody who could spend it")
         }
-        Some(_) => return Ok(()),
+        Some(token) => match node.holds(token).await.or_fail(Kind::Endpoint)? {
+            held if held >= amount => return Ok(()),
+            held => anyhow!(
+                "the vault holds {held} atoms of asset {asset}, and would not pay {amount} before more is paid in"
+            ),
+        },
     };
     Err(Failure::new(Kind::Usage, error))
 }

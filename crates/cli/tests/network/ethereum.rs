@@ -13,21 +13,26 @@ use quorate_rpc::settlement::v1::settlement_service_client::SettlementServiceCli
 use quorate_settlement::Account;
 use quorate_settlement::simulation::{Keys, QUOTE};
 use quorate_types::{AssetId, ChainId, Decode, Encode, EntryKey, EthereumAddress, IdentityKey};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::committee::{Committee, connect, finished, quorate, until};
 
 type Shared = Arc<Mutex<Nodes>>;
 
-/// Serves both kinds of node. Gives the address.
+/// What a provider knows its customer by.
+const KEY: &str = "a-key-of-the-customer";
+
+/// Serves both kinds of node. Gives the address, with the key.
 async fn serve(ethereum: Shared) -> String {
     let answer = async |State(of): State<Shared>, asked: Uri, body: String| {
-        let answer = of.lock().unwrap().answer(&asked.to_string(), &body);
-        answer.ok_or(StatusCode::NOT_FOUND)
+        let asked = asked.to_string();
+        let path = asked.strip_prefix(&format!("/{KEY}"));
+        let answer = path.and_then(|path| of.lock().unwrap().answer(path, &body));
+        answer.ok_or((StatusCode::NOT_FOUND, format!("there is no {asked}")))
     };
     let nodes = Router::new().fallback(answer).with_state(ethereum);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
+    let url = format!("http://{}/{KEY}", listener.local_addr().unwrap());
     tokio::spawn(async move { axum::serve(listener, nodes).await });
     url
 }
@@ -60,6 +65,18 @@ async fn deposits_on_ethereum_reach_a_market() {
     let written: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     assert_eq!(settings["ethereum"], written["market"]["ethereum"]);
 
+    // No message has the key, even where the node's has.
+    let astray = format!("{url}/astray");
+    let told = finished(&[
+        "ethereum", "settings", "--beacon", &astray, "--vault", &address,
+    ]);
+    let told = String::from_utf8(told.stderr).unwrap();
+    assert!(
+        told.contains("404 Not Found: there is no /.../astray"),
+        "{told}"
+    );
+    assert!(!told.contains(KEY), "{told}");
+
     // First balances are nobody's deposits.
     let ethereum_part = String::from_utf8(finished(&ask[1..]).stdout).unwrap();
     let key = genesis.group_key;
@@ -83,27 +100,39 @@ async fn deposits_on_ethereum_reach_a_market() {
     let endpoint = committee.public(0);
     // The relayer comes when the first committee of Ethereum sits no more.
     (0..8).for_each(|_| ethereum.lock().unwrap().end_epoch());
-    let relay = [
+    let mut relay = quorate(&[
         "ethereum",
         "relay",
-        "--beacon",
-        &url,
-        "--execution",
-        &url,
         "--interval-ms",
         "100",
-    ];
-    let mut relay = quorate(&relay)
-        .args(["--endpoint", &endpoint, "--exit-with-parent"])
-        .stdin(Stdio::piped())
-        .stderr(File::create(committee.path("relay.log")).unwrap())
-        .spawn()
-        .unwrap();
+        "--exit-with-parent",
+    ])
+    .args([
+        "--validator",
+        &committee.public(3),
+        "--validator",
+        &endpoint,
+    ])
+    .env("QUORATE_ETHEREUM_BEACON", &url)
+    .env("QUORATE_ETHEREUM_EXECUTION", &url)
+    .stdin(Stdio::piped())
+    .stderr(File::create(committee.path("relay.log")).unwrap())
+    .spawn()
+    .unwrap();
 
+    let mut first = committee.take(3);
     let relayed = || std::fs::read_to_string(committee.path("relay.log")).unwrap();
     let owner = IdentityKey([9; 32]);
     let status = || {
-        let told = finished(&["--json", "ethereum", "status", "--endpoint", &endpoint]);
+        let told = finished(&[
+            "--json",
+            "ethereum",
+            "status",
+            "--endpoint",
+            &endpoint,
+            "--execution",
+            &url,
+        ]);
         serde_json::from_slice::<Value>(&told.stdout).unwrap_or_default()
     };
     let logs = || committee.log(0) + &relayed();
@@ -118,6 +147,13 @@ async fn deposits_on_ethereum_reach_a_market() {
     }
     warns("each genesis needs a vault of its own").await;
     assert_eq!(status()["deposits"], 0);
+    assert_eq!(
+        status()["execution"],
+        json!({ "open": false, "waiting": 1 })
+    );
+    // One of its validators is enough for the relayer.
+    first.kill().unwrap();
+    first.wait().unwrap();
     ethereum.lock().unwrap().mock.open(genesis.chain_id());
 
     // Over more than a period, so that committees change on the way.
@@ -137,6 +173,7 @@ async fn deposits_on_ethereum_reach_a_market() {
     }
     relay.kill().unwrap();
     relay.wait().unwrap();
+    assert_eq!(status()["execution"], json!({ "open": true, "waiting": 0 }));
     // What the market has no asset for is passed over, and no line says otherwise.
     let log = relayed();
     assert!(log.contains("credited to nobody"), "{log}");

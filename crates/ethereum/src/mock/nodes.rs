@@ -13,6 +13,9 @@ use super::Mock;
 use crate::api::{Bytes, Hex, LightClientUpdate};
 use crate::vault::keccak256;
 
+/// Most blocks that one question for events may span: providers limit them.
+const BLOCKS_MAX: u64 = 10;
+
 /// A beacon node and an execution node that follow the same Ethereum. Who serves them brings the questions.
 #[derive(Clone, Debug)]
 pub struct Nodes {
@@ -20,8 +23,10 @@ pub struct Nodes {
     pub mock: Mock,
     /// The best update of each period.
     updates: BTreeMap<u64, LightClientUpdate>,
-    /// What the vault told of each deposit.
-    deposited: Vec<Vec<u8>>,
+    /// The block of each deposit, and what the vault told of it.
+    deposited: Vec<(u64, Vec<u8>)>,
+    /// Atoms that the vault holds of any token.
+    pub held: u128,
 }
 
 impl Nodes {
@@ -32,6 +37,7 @@ impl Nodes {
             mock,
             updates: BTreeMap::new(),
             deposited: Vec::new(),
+            held: 0,
         }
     }
 
@@ -58,7 +64,7 @@ impl Nodes {
 
     /// Remembers the data of the event by which a vault told of its next deposit.
     pub fn log(&mut self, data: Vec<u8>) {
-        self.deposited.push(data);
+        self.deposited.push((self.mock.final_slot() + 1, data));
     }
 
     /// The answer to a question: none if relayers have no such question, or there is no answer. Beacon nodes are asked by the path
@@ -120,20 +126,32 @@ impl Nodes {
                 let account = EthereumAddress::from_hex(digits(&params[0])?)?;
                 let place = Hash32::from_hex(&format!("{:0>64}", digits(&params[1])?))?;
                 let slot = match params[2].as_str()? {
-                    "latest" => self.mock.final_slot(),
+                    "latest" | "finalized" => self.mock.final_slot(),
                     _ => number(&params[2])?,
                 };
                 let words = self.mock.stored(slot, &account);
                 json!(Hex(words.get(&place).map_or([0; 32], |word| word.0)))
             }
             "eth_getLogs" => {
+                let blocks = number(&params[0]["fromBlock"])?..=number(&params[0]["toBlock"])?;
+                if blocks.end().checked_sub(*blocks.start())? >= BLOCKS_MAX {
+                    let error = json!({ "code": -32602, "message": "too many blocks" });
+                    return Some(json!({ "jsonrpc": "2.0", "id": question["id"], "error": error }));
+                }
                 let topics = &params[0]["topics"];
                 let event = keccak256(&[b"Deposited(uint64,bytes32,uint32,uint32,uint128)"]);
-                let at = usize::try_from(number(&topics[1])?).ok()?;
-                let told = self.deposited.get(at);
-                let told = told.filter(|_| topics[0] == format!("0x{event}"));
-                let told = told.map(|data| json!({ "data": Bytes(data.to_owned()) }));
+                let told = topics[1].as_array()?.iter().filter_map(|topic| {
+                    let (block, data) =
+                        self.deposited.get(usize::try_from(number(topic)?).ok()?)?;
+                    let log =
+                        json!({ "topics": [topics[0], topic], "data": Bytes(data.to_owned()) });
+                    (blocks.contains(block) && topics[0] == format!("0x{event}")).then_some(log)
+                });
                 Vec::from_iter(told).into()
+            }
+            // `balanceOf`.
+            "eth_call" if digits(&params[0]["data"])?.starts_with("70a08231") => {
+                json!(format!("0x{:064x}", self.held))
             }
             "eth_getProof" => {
                 let account = EthereumAddress::from_hex(digits(&params[0])?)?;
