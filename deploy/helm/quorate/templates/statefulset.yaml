@@ -36,7 +36,12 @@ spec:
           command: [sh, -c, "trap exit TERM; sleep 2147483647 & wait"]
           {{- else }}
           # A StatefulSet starts whoever ends, also one that has left the committee: it stands by.
-          args: {{- concat (list "run" "--config" "validator.toml" "--stand-by") (toStrings .Values.options) | toJson | nindent 12 }}
+          {{- $args := list "run" "--config" "validator.toml" "--stand-by" }}
+          {{- range .Values.options }}
+          {{- /* Numbers of a values file are floats, which toString writes as 1.234567e+06. The schema takes only whole ones. */}}
+          {{- $args = append $args (ternary (printf "%.0f" .) (toString .) (kindIs "float64" .)) }}
+          {{- end }}
+          args: {{- toJson $args | nindent 12 }}
           readinessProbe:
             grpc:
               port: 7100
@@ -71,7 +76,7 @@ spec:
       volumes:
         - name: passphrase
           secret:
-            secretName: {{ required "passphraseSecret: name the Secret with the key `quorate-passphrase`" .Values.passphraseSecret }}
+            secretName: {{ required "passphraseSecret: name the Secret with the key `quorate-passphrase`" .Values.passphraseSecret | quote }}
             items:
               - key: quorate-passphrase
                 path: quorate-passphrase
@@ -94,8 +99,8 @@ spec:
         # No second pod, not even on the same node.
         accessModes: [ReadWriteOncePod]
         {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ quote . }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size }}
+            storage: {{ quote .Values.storage.size }}
