@@ -1,10 +1,9 @@
 // Compiles the contracts of this folder, and of those that are named. Prints what deploying and calling them takes, as JSON.
 
 import { readdirSync, readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import solc from "solc";
 
-const here = fileURLToPath(new URL(".", import.meta.url));
+const here = import.meta.dirname;
 const files = readdirSync(here).filter((name) => name.endsWith(".sol"));
 const sources = Object.fromEntries([...files, ...process.argv.slice(2)].map((name) =>
   [name, { content: readFileSync(new URL(name, import.meta.url), "utf8") }]));

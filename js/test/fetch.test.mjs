@@ -7,18 +7,17 @@ import { after, before, test } from "node:test";
 import { FetchError, fetchProof, LightClient } from "quorate-light";
 
 const { files } = JSON.parse(readFileSync(new URL("../../docs/vectors/light.json", import.meta.url), "utf8"));
-const bytesOf = (hex) => Uint8Array.from(Buffer.from(hex, "hex"));
 const named = (what) => files.find((file) => file.what === what);
 
 const alone = named("finality under a committee's key");
 const beacon = named("finality under a beacon's key");
 /** What a beacon answers: from the byte that says where the key comes from, up to the newest height. */
-const key = bytesOf(beacon.file).slice(2, bytesOf(beacon.file).length - (8 + 8 + 48 + 1 + 33));
+const key = Uint8Array.fromHex(beacon.file).slice(2, Uint8Array.fromHex(beacon.file).length - (8 + 8 + 48 + 1 + 33));
 
 const asked = [];
 const server = createServer((request, response) => {
   asked.push(request.url);
-  if (request.url === "/proof/finality") return response.end(bytesOf(alone.file));
+  if (request.url === "/proof/finality") return response.end(Uint8Array.fromHex(alone.file));
   if (request.url === "/proof/key/7") return response.end(key);
   if (request.url === "/proof/finality/1") return response.end(Buffer.alloc(17 * 1024 * 1024));
   response.writeHead(404).end("there is no such thing\n");
@@ -37,7 +36,7 @@ test("a validator's file verifies, under either key", async () => {
   const file = await fetchProof(url, { finality: "newest" });
   assert.equal(LightClient.chain(alone.pin).verify(file).kind, "finality");
   const rebased = await fetchProof(url, { finality: "newest" }, { beacon: url });
-  assert.deepEqual(rebased, bytesOf(beacon.file));
+  assert.deepEqual(rebased, Uint8Array.fromHex(beacon.file));
   assert.equal(LightClient.beacon(beacon.pin).verify(rebased).kind, "finality");
 });
 
@@ -64,7 +63,7 @@ test("a pin that is none is refused at once", () => {
 });
 
 test("answers are read where fetch has no streams", async (context) => {
-  let bytes = bytesOf(alone.file);
+  let bytes = Uint8Array.fromHex(alone.file);
   context.mock.method(globalThis, "fetch", async () => ({ ok: true, status: 200, arrayBuffer: async () => bytes.buffer }));
   assert.deepEqual(await fetchProof(url, { finality: "newest" }), bytes);
   bytes = new Uint8Array(17 * 1024 * 1024);

@@ -6,15 +6,14 @@ import { test } from "node:test";
 import { Signer } from "quorate-light/orders";
 
 const vectors = JSON.parse(readFileSync(new URL("../../docs/vectors/orders.json", import.meta.url), "utf8"));
-const bytesOf = (hex) => Uint8Array.from(Buffer.from(hex, "hex"));
-const shown = ({ id, bytes }) => ({ id, signed: Buffer.from(bytes).toString("hex") });
+const shown = ({ id, bytes }) => ({ id, signed: bytes.toHex() });
 /** The vectors write integers of more than 32 bits as strings; ids have other digits, or more. */
 const numbers = (values) => Object.fromEntries(Object.entries(values).map(([name, value]) =>
   [name, /^\d{1,20}$/.test(value) ? BigInt(value) : value]));
 
 for (const { what, seed, sub, owner, account, order, cancel, id, signed } of [...vectors.orders, ...vectors.cancels]) {
   test(what, () => {
-    const signer = new Signer(bytesOf(seed), sub);
+    const signer = new Signer(Uint8Array.fromHex(seed), sub);
     assert.deepEqual([signer.owner, signer.account], [owner, account]);
     const made = order ? signer.order(numbers(order)) : signer.cancel(numbers(cancel));
     assert.deepEqual(shown(made), { id, signed });

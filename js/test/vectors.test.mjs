@@ -14,7 +14,7 @@ function shown(proved) {
 }
 
 function bytesOf(hex) {
-  return Uint8Array.from(Buffer.from(hex, "hex"));
+  return Uint8Array.fromHex(hex);
 }
 
 function changed(file, { at, put }) {

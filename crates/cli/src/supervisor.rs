@@ -1,6 +1,5 @@
 //! What a service tells systemd (sd_notify(3)): that it is ready, how it is doing, and that it stops.
 
-use std::convert::Infallible;
 use std::ffi::OsStr;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
@@ -36,13 +35,13 @@ impl Supervisor {
     }
 
     /// Says that the start goes on, for as long as it does.
-    pub(crate) async fn starting(&mut self) -> Infallible {
+    pub(crate) async fn starting(&mut self) -> ! {
         self.attend(|| Some("the end of its start".to_owned()))
             .await
     }
 
     /// Says what the validator waits for, and once that it is ready, for as long as it runs.
-    pub(crate) async fn attend(&mut self, waits_for: impl Fn() -> Option<String>) -> Infallible {
+    pub(crate) async fn attend(&mut self, waits_for: impl Fn() -> Option<String>) -> ! {
         loop {
             let status = match waits_for() {
                 Some(waits) => format!("STATUS=waits for {waits}"),

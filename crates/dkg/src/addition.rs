@@ -116,10 +116,10 @@ fn offset(terms: &Terms, lane: usize, names: &[DealingName]) -> Polynomial {
     let hashed = usize::from(terms.parameters().thresholds()[lane]) - 1;
     let mut bytes = vec![0; hashed * COEFFICIENT_BYTES];
     hash.finish_into(&mut bytes);
-    let coefficients = bytes.chunks_exact(COEFFICIENT_BYTES);
+    let coefficients = bytes.as_chunks::<COEFFICIENT_BYTES>().0.iter();
     Polynomial::new(
         core::iter::once(Scalar::zero())
-            .chain(coefficients.map(Scalar::from_wide_bytes))
+            .chain(coefficients.map(|bytes| Scalar::from_wide_bytes(bytes)))
             .collect(),
     )
 }

@@ -21,6 +21,7 @@ mod in_process;
 mod incoming;
 mod listener;
 mod patience;
+mod provider;
 mod server;
 mod tls;
 mod tracked;

@@ -57,7 +57,6 @@ mod waiting;
 mod watch;
 mod workers;
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -111,7 +110,7 @@ pub struct Node {
     addresses: Addresses,
     ports: Ports,
     shared: Arc<Shared>,
-    released: oneshot::Receiver<Infallible>,
+    released: oneshot::Receiver<!>,
     fatal: mpsc::UnboundedReceiver<NodeError>,
     stop: CancellationToken,
     stop_core: Option<oneshot::Sender<()>>,

@@ -1,6 +1,5 @@
 //! What all generated servers do for a call.
 
-use std::convert::Infallible;
 use std::future::ready;
 use std::marker::PhantomData;
 
@@ -33,7 +32,7 @@ impl Method {
     }
 
     /// Reads a request of at most so many bytes, and answers it.
-    pub(crate) fn answer(self, call: Call, bytes_max: usize) -> BoxFuture<Answer, Infallible> {
+    pub(crate) fn answer(self, call: Call, bytes_max: usize) -> BoxFuture<Answer, !> {
         let mut grpc = Grpc::new(Codec(PhantomData)).max_decoding_message_size(bytes_max);
         Box::pin(async move { Ok(grpc.server_streaming(self, call).await) })
     }
@@ -50,7 +49,7 @@ impl ServerStreamingService<Bytes> for Method {
 }
 
 /// The answer to a call of a method that the service does not have.
-pub(crate) fn unknown() -> BoxFuture<Answer, Infallible> {
+pub(crate) fn unknown() -> BoxFuture<Answer, !> {
     Box::pin(ready(Ok(Status::unimplemented("").into_http())))
 }
 

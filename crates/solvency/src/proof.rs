@@ -65,9 +65,10 @@ pub(crate) enum ProofError {
 impl Claim {
     /// The stack in the end, the last root on top, and the sum. Only as many roots as fit are there.
     pub(crate) fn public<T: PrimeCharacteristicRing>(&self) -> Vec<T> {
-        let mut bytes = vec![0; 32 * STACK];
-        let stack = bytes.chunks_exact_mut(32).zip(self.roots.iter().rev());
-        stack.for_each(|(level, root)| level.copy_from_slice(&root.0));
+        let mut levels = vec![[0; 32]; STACK];
+        let stack = levels.iter_mut().zip(self.roots.iter().rev());
+        stack.for_each(|(level, root)| *level = root.0);
+        let mut bytes = levels.into_flattened();
         bytes.extend(self.total.to_le_bytes());
         let bits = |byte: u8| (0..8).map(move |at| T::from_bool(byte >> at & 1 == 1));
         bytes.into_iter().flat_map(bits).collect()
@@ -149,7 +150,7 @@ pub(crate) fn prove(
     let instances = ProverInstances::new(vec![instance]);
     let mut challenger = claim.challenger();
     let proof = prove_with_backend::<_, _, Backend>(&config, instances, 0, &mut challenger);
-    postcard::to_allocvec(&proof.map_err(refused)?).map_err(refused)
+    postcard::to_vec(&proof.map_err(refused)?).map_err(refused)
 }
 
 /// Checks a proof. The library below may panic on what no prover made, and whoever sees to it that panics are told should leave out

@@ -28,8 +28,8 @@ use std::sync::atomic::{self, AtomicBool};
 
 use redb::backends::FileBackend;
 use redb::{
-    Database, ReadableDatabase, ReadableTable, StorageBackend, TableDefinition, TableHandle,
-    WriteTransaction,
+    CompactionMode, Database, ReadableDatabase, ReadableTable, StorageBackend, TableDefinition,
+    TableHandle, WriteTransaction,
 };
 
 use self::backend::Patient;
@@ -89,7 +89,7 @@ impl Tables {
     pub fn open(path: impl AsRef<Path>, options: &TablesOptions) -> Result<Self, TablesError> {
         let (directory, name) = place_of(path.as_ref())?;
         Self::open_in(&OsDisk::open(directory)?, name, options, |file| {
-            Ok(FileBackend::new(file.duplicate()?)?)
+            Ok(FileBackend::new(file.duplicate()?))
         })
     }
 
@@ -107,7 +107,7 @@ impl Tables {
         if file.length()? == 0 {
             return Err(TablesError::NotTables);
         }
-        let storage = FileBackend::new(file.duplicate()?)?;
+        let storage = FileBackend::new(file.duplicate()?);
         Self::attach(Unchanged::new(storage)?, options)
     }
 
@@ -282,7 +282,9 @@ impl Tables {
     /// [`TablesError::Disk`], [`TablesError::Corrupt`].
     pub fn compact(&mut self) -> Result<(), TablesError> {
         let database = &mut self.database;
-        match catch_unwind(AssertUnwindSafe(|| database.compact())) {
+        match catch_unwind(AssertUnwindSafe(|| {
+            database.compact(CompactionMode::Balanced)
+        })) {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(redb::CompactionError::Storage(error))) => Err(error.into()),
             // Nobody else holds a transaction while this has the only reference; the rest comes from a panic.

@@ -21,8 +21,9 @@ pub(crate) fn free_ports(validators: usize, taken: &[Listen]) -> anyhow::Result<
             addresses.push(address);
         }
     }
-    Ok(addresses
-        .chunks_exact(5)
+    let (fives, _) = addresses.as_chunks::<5>();
+    Ok(fives
+        .iter()
         .map(|five| Listen {
             public: five[0],
             admin: five[1].into(),

@@ -133,9 +133,9 @@ pub(crate) fn from_hex(text: &str, out: &mut [u8]) -> Option<()> {
     if digits.len() != out.len() * 2 {
         return None;
     }
-    for (byte, pair) in out.iter_mut().zip(digits.chunks_exact(2)) {
-        let high = char::from(pair[0]).to_digit(16)?;
-        let low = char::from(pair[1]).to_digit(16)?;
+    for (byte, &[high, low]) in out.iter_mut().zip(digits.as_chunks().0) {
+        let high = char::from(high).to_digit(16)?;
+        let low = char::from(low).to_digit(16)?;
         *byte = u8::try_from(high * 16 + low).ok()?;
     }
     Some(())

@@ -1,6 +1,5 @@
 //! The command line of `quorate margin`.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::str::FromStr;
 
@@ -97,9 +96,9 @@ pub(crate) enum MarginSubject {
 }
 
 impl FromStr for MarginSubject {
-    type Err = Infallible;
+    type Err = !;
 
-    fn from_str(text: &str) -> Result<Self, Infallible> {
+    fn from_str(text: &str) -> Result<Self, !> {
         let account = AccountId::from_hex(text);
         Ok(account.map_or_else(|| Self::File(text.into()), Self::Account))
     }

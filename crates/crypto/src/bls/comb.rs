@@ -178,13 +178,25 @@ comb!(
     /// Multiples of a public point of G1.
     G1Comb,
     /// A sum in G1 that may tell of secrets; erased on drop.
-    G1Sum, G1, g1, blst_p1, g1_words, g1_from_words, erase_g1
+    G1Sum,
+    G1,
+    g1,
+    blst_p1,
+    g1_words,
+    g1_from_words,
+    erase_g1
 );
 comb!(
     /// Multiples of a public point of G2.
     G2Comb,
     /// A sum in G2 that may tell of secrets; erased on drop.
-    G2Sum, G2, g2, blst_p2, g2_words, g2_from_words, erase_g2
+    G2Sum,
+    G2,
+    g2,
+    blst_p2,
+    g2_words,
+    g2_from_words,
+    erase_g2
 );
 
 impl G1Comb {

@@ -170,11 +170,17 @@ macro_rules! point {
 
 point!(
     /// A point of G1: a signature, a share of one, or a hashed message.
-    G1, g1, blst_p1_affine, 48
+    G1,
+    g1,
+    blst_p1_affine,
+    48
 );
 point!(
     /// A point of G2: a public key.
-    G2, g2, blst_p2_affine, 96
+    G2,
+    g2,
+    blst_p2_affine,
+    96
 );
 
 /// 1 - z for the curve's parameter z: what the order of every point outside G1's subgroup of prime order, taken without that

@@ -66,8 +66,8 @@ fn divide(words: &[u64; 4]) -> (Zeroizing<u128>, Zeroizing<u128>) {
 
 fn half_digits(number: &u128) -> Digits {
     let mut words = Zeroizing::new([0u64; 2]);
-    for (word, part) in words.iter_mut().zip(number.to_le_bytes().chunks_exact(8)) {
-        *word = u64::from_le_bytes(part.try_into().expect("chunks of eight bytes"));
+    for (word, part) in words.iter_mut().zip(number.to_le_bytes().as_chunks().0) {
+        *word = u64::from_le_bytes(*part);
     }
     digits(words.as_ref(), HALF_DIGITS)
 }
@@ -88,8 +88,8 @@ fn rows(points: &[G1]) -> Vec<Row> {
         }
     }
     let affine = sums::g1::to_affine(&multiples.iter().collect::<Vec<_>>());
-    let row = |points: &[_]| core::array::from_fn(|entry| sums::g1_words(&points[entry]));
-    affine.chunks_exact(ENTRIES).map(row).collect()
+    let row = |points: &[_; ENTRIES]| points.each_ref().map(sums::g1_words);
+    affine.as_chunks().0.iter().map(row).collect()
 }
 
 /// The point of the row times -(quotient z² + remainder).

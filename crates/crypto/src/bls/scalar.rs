@@ -192,8 +192,8 @@ impl SecretScalar {
     pub(crate) fn words(&self) -> Zeroizing<[u64; 4]> {
         let bytes = Zeroizing::new(ffi::fr_to_scalar(&self.0).b);
         let mut words = Zeroizing::new([0; 4]);
-        for (word, part) in words.iter_mut().zip(bytes.chunks_exact(8)) {
-            *word = u64::from_le_bytes(part.try_into().expect("chunks of eight bytes"));
+        for (word, part) in words.iter_mut().zip(bytes.as_chunks().0) {
+            *word = u64::from_le_bytes(*part);
         }
         words
     }

@@ -98,9 +98,9 @@ impl<'a, P> SubgroupTest<'a, P> {
         let cut = Cut::of(self.points.len());
         let middle = cut.words() / 2;
         let bytes = self.points.len() * WORD_BYTES;
-        let words = self.chance[part * bytes..][..bytes].chunks_exact(WORD_BYTES);
+        let (words, _) = self.chance[part * bytes..][..bytes].as_chunks::<WORD_BYTES>();
         let piles = self.points.iter().zip(words).filter_map(|(point, bytes)| {
-            let chance = u32::from(u16::from_le_bytes([bytes[0], bytes[1]]));
+            let chance = u32::from(u16::from_le_bytes(*bytes));
             let word = (chance * cut.words()) >> u16::BITS;
             let above = word.abs_diff(middle).checked_sub(1)?;
             Some((above as usize, affine(point).negated(word < middle)))

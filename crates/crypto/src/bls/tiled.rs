@@ -122,11 +122,21 @@ const fn low_bits(count: usize) -> u32 {
 
 tiled!(
     /// A sum of points of G1 times public scalars.
-    TiledG1, G1, g1, z_squared_g1, blst_p1_affine, blst_p1
+    TiledG1,
+    G1,
+    g1,
+    z_squared_g1,
+    blst_p1_affine,
+    blst_p1
 );
 tiled!(
     /// A sum of points of G2 times public scalars.
-    TiledG2, G2, g2, z_squared_g2, blst_p2_affine, blst_p2
+    TiledG2,
+    G2,
+    g2,
+    z_squared_g2,
+    blst_p2_affine,
+    blst_p2
 );
 
 #[cfg(test)]

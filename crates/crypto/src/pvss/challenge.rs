@@ -98,8 +98,8 @@ pub(super) struct Bits {
 
 impl Bits {
     /// The bits of each chunk, the first repetition in the lowest bit of the first byte.
-    pub(super) fn rows(&self) -> core::slice::ChunksExact<'_, u8> {
-        self.bits.chunks_exact(ROW_BYTES)
+    pub(super) fn rows(&self) -> core::slice::Iter<'_, [u8; ROW_BYTES]> {
+        self.bits.as_chunks().0.iter()
     }
 }
 
@@ -135,8 +135,9 @@ impl Batch {
         let lane = u8::try_from(lane).expect("at most two lanes");
         let mut wide = vec![0; coefficients * CHALLENGE_BYTES];
         self.start(2 + lane).finish_into(&mut wide);
-        wide.chunks_exact(CHALLENGE_BYTES)
-            .map(Scalar::from_wide_bytes)
+        let (wide, _) = wide.as_chunks::<CHALLENGE_BYTES>();
+        wide.iter()
+            .map(|bytes| Scalar::from_wide_bytes(bytes))
             .collect()
     }
 
@@ -180,7 +181,7 @@ pub(super) struct SubsetSums(Vec<[Scalar; 256]>);
 
 impl SubsetSums {
     pub(super) fn new(scalars: &[Scalar]) -> Self {
-        let table = |eight: &[Scalar]| {
+        let table = |eight: &[Scalar; 8]| {
             let mut sums = [Scalar::zero(); 256];
             for (bit, scalar) in eight.iter().enumerate() {
                 for chosen in 1 << bit..2 << bit {
@@ -189,7 +190,7 @@ impl SubsetSums {
             }
             sums
         };
-        Self(scalars.chunks_exact(8).map(table).collect())
+        Self(scalars.as_chunks().0.iter().map(table).collect())
     }
 
     /// The sum of the scalars whose bit is set in `row`.

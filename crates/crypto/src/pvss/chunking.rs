@@ -188,7 +188,7 @@ fn sums(statement: &Statement<'_>, bits: &Bits, blinds: &[u64]) -> Option<Zeroiz
     let parameters = statement.draft.parameters;
     let mut sums = Zeroizing::new(blinds.to_vec());
     for (chunk, row) in statement.witness.chunks.iter().zip(bits.rows()) {
-        for (eight, byte) in sums.chunks_exact_mut(8).zip(row) {
+        for (eight, byte) in sums.as_chunks_mut::<8>().0.iter_mut().zip(row) {
             for (bit, sum) in eight.iter_mut().enumerate() {
                 let chosen = chunk & u64::from(byte >> bit & 1).wrapping_neg();
                 // A liar's chunk may be negative; honest sums stay far below 2^64.

@@ -91,10 +91,8 @@ impl Dealing {
             shares: Vec::with_capacity(self.parameters().lanes()),
             faults: Vec::new(),
         };
-        let lanes = points
-            .0
-            .chunks_exact(CHUNKS)
-            .zip(canonical.chunks_exact(CHUNKS));
+        let (points, _) = points.0.as_chunks::<CHUNKS>();
+        let lanes = points.iter().zip(canonical.as_chunks::<CHUNKS>().0);
         for (lane, (points, canonical)) in (0u8..).zip(lanes) {
             let bound = self.parameters().chunk_bound();
             let faults = find_faults(lane, points, canonical, table, bound)?;

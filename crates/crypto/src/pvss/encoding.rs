@@ -223,9 +223,9 @@ impl<'a> Draft<'a> {
             self.parameters.elements(part),
             "elements of {part:?}"
         );
-        let places = self.bytes[part.range(self.parameters)].chunks_exact_mut(N);
-        for (place, element) in places.zip(elements) {
-            place.copy_from_slice(&element);
+        let (places, _) = self.bytes[part.range(self.parameters)].as_chunks_mut::<N>();
+        for (place, element) in places.iter_mut().zip(elements) {
+            *place = element;
         }
     }
 }

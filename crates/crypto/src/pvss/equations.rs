@@ -161,11 +161,8 @@ impl<'a> Equations<'a> {
     /// (4) for each l: w times the sum of 2^16j R_lj, plus F_l, is a_l g.
     fn add_randomness(&self, sum: &mut Coefficients<'_>, weights: &[Scalar]) {
         let bases = chunk_bases();
-        let lanes = sum
-            .part(Part::Ephemerals)
-            .chunks_exact_mut(CHUNKS)
-            .zip(weights);
-        for (columns, weight) in lanes {
+        let (lanes, _) = sum.part(Part::Ephemerals).as_chunks_mut::<CHUNKS>();
+        for (columns, weight) in lanes.iter_mut().zip(weights) {
             let factor = self.sharing * *weight;
             for (coefficient, base) in columns.iter_mut().zip(&bases) {
                 *coefficient = *coefficient + factor * *base;
@@ -215,7 +212,8 @@ impl<'a> Equations<'a> {
         let committed = sum
             .part(Part::Commitments)
             .chunks_exact_mut(self.mix.len() + 1);
-        for (lane, (committed, weights)) in committed.zip(weights.chunks_exact(2)).enumerate() {
+        let (weights, _) = weights.as_chunks::<2>();
+        for (lane, (committed, weights)) in committed.zip(weights).enumerate() {
             let degree = degree::coefficients(self.parameters, &self.batch, lane);
             for (coefficient, degree) in committed.iter_mut().zip(degree) {
                 *coefficient = degree * weights[0];
@@ -225,7 +223,7 @@ impl<'a> Equations<'a> {
                 *coefficient = *coefficient + factor * *mix;
             }
         }
-        for (lane, weights) in weights.chunks_exact(2).enumerate() {
+        for (lane, weights) in weights.iter().enumerate() {
             sum.part(Part::ShareMasks)[lane] = weights[1];
             sum.generator = sum.generator - self.responses.shares[lane] * weights[1];
         }

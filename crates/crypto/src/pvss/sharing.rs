@@ -60,7 +60,7 @@ impl Sharing {
         let challenge = statement.instance.sharing(&statement.draft.view());
         let bases = chunk_bases();
         let witness = statement.witness;
-        let columns = witness.randomness.chunks_exact(CHUNKS);
+        let (columns, _) = witness.randomness.as_chunks::<CHUNKS>();
         let mut for_randomness = Vec::new();
         let mut for_shares = Vec::new();
         for ((masks, columns), shares) in self.lanes.iter().zip(columns).zip(&witness.shares) {

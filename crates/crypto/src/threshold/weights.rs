@@ -48,15 +48,8 @@ impl Transcript {
 
     /// `count` uniform 128-bit weights, little-endian.
     pub(super) fn weights(self, count: usize) -> Vec<[u8; WEIGHT_BYTES]> {
-        let mut bytes = vec![0; count * WEIGHT_BYTES];
-        self.0.finish_into(&mut bytes);
-        bytes
-            .chunks_exact(WEIGHT_BYTES)
-            .map(|chunk| {
-                chunk
-                    .try_into()
-                    .expect("chunks have the length of a weight")
-            })
-            .collect()
+        let mut weights = vec![[0; WEIGHT_BYTES]; count];
+        self.0.finish_into(weights.as_flattened_mut());
+        weights
     }
 }

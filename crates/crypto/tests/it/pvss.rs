@@ -586,7 +586,7 @@ fn dealing_is_a_function_of_its_arguments_and_of_the_generator() {
 struct Stuck(u8);
 
 impl rand_core::TryRng for Stuck {
-    type Error = core::convert::Infallible;
+    type Error = !;
 
     fn try_next_u32(&mut self) -> Result<u32, Self::Error> {
         Ok(u32::from_le_bytes([self.0; 4]))

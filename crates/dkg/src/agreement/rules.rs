@@ -75,10 +75,9 @@ impl Rules {
 
     /// Whether who decided enters later rounds: never.
     pub(super) fn plays_on(&self) -> bool {
-        #[cfg(any(test, feature = "mutants"))]
-        if self.broken(Mutation::PlayOn) {
-            return true;
+        cfg_select! {
+            any(test, feature = "mutants") => self.broken(Mutation::PlayOn),
+            _ => false,
         }
-        false
     }
 }

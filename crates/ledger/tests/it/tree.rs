@@ -37,10 +37,12 @@ impl SimpleHasher for Mapped {
         }
         if let Some(children) = self.0.strip_prefix(b"JMT::IntrnalNode") {
             let children: Vec<[u8; 32]> = children
-                .chunks_exact(32)
+                .as_chunks()
+                .0
+                .iter()
                 .map(|child| match child == PLACEHOLDER {
                     true => EMPTY_STATE_ROOT.0,
-                    false => child.try_into().unwrap(),
+                    false => *child,
                 })
                 .collect();
             let [left, right] = children.try_into().unwrap();

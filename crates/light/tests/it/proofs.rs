@@ -20,7 +20,7 @@ fn certified(change: impl FnOnce(&mut Header)) -> VerifiedHeader {
 }
 
 fn receipt(number: u8) -> Receipt {
-    let outcome = if number % 2 == 0 {
+    let outcome = if number.is_multiple_of(2) {
         Outcome::Rejected {
             code: RejectCode::InsufficientFree,
         }

@@ -42,7 +42,7 @@ struct Taken {
 impl Taken {
     fn take(&self, bytes: usize) -> Result<(), Status> {
         let left = &self.meter.left;
-        let taken = left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
+        let taken = left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
             left.checked_sub(bytes)
         });
         if taken.is_err() {

@@ -1,7 +1,6 @@
 //! Reflection. Its descriptors are read when somebody first asks: that would be much of a validator's start, and listeners start
 //! anew with each term.
 
-use std::convert::Infallible;
 use std::sync::{Arc, LazyLock};
 use std::task::{Context, Poll};
 
@@ -26,7 +25,7 @@ pub(super) fn with_reflection(routes: Routes, names: &[&'static str], bytes_max:
     routes.add_service(newer).add_service(older)
 }
 
-type Answering = BoxFuture<http::Response<Body>, Infallible>;
+type Answering = BoxFuture<http::Response<Body>, !>;
 
 /// A server of reflection that is built once, at its first call.
 #[derive(Clone)]
@@ -57,11 +56,11 @@ where
     S: Service<http::Request<Body>, Future = Answering> + Clone,
 {
     type Response = http::Response<Body>;
-    type Error = Infallible;
+    type Error = !;
     type Future = Answering;
 
     /// As all generated servers are.
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), !>> {
         Poll::Ready(Ok(()))
     }
 

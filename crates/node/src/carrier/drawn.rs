@@ -51,8 +51,8 @@ impl Draws {
     pub async fn run(self, first: usize, mut tell: impl FnMut(Told)) {
         let mut story = Story::new("from the beacon".into());
         let mut newest = None;
-        for turn in first.. {
-            match self.ask(&self.remotes[turn % self.remotes.len()]).await {
+        for remote in self.remotes.iter().cycle().skip(first % self.remotes.len()) {
+            match self.ask(remote).await {
                 Ok(told) => {
                     story.went_well();
                     if newest < Some(told.height) {

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use quorate_files::read_text;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{VerifierBuilderError, WebPkiServerVerifier, verify_server_name};
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
@@ -15,6 +14,8 @@ use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
 };
 use tonic::transport::{ClientTlsConfig, Endpoint};
+
+use super::provider::provider;
 
 /// Those who are believed when they vouch for a server.
 #[derive(Clone, Debug)]
@@ -74,8 +75,7 @@ impl Authorities {
         if known == 0 {
             return Err(AuthoritiesError::Nobody);
         }
-        let provider = Arc::new(default_provider());
-        let authorities = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider);
+        let authorities = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider());
         Ok(Self(Arc::new(Verifier {
             authorities: authorities.build()?,
             given: given.unwrap_or_default(),
@@ -97,7 +97,7 @@ impl Authorities {
     /// What rustls says.
     #[inline]
     pub fn client_config(&self) -> Result<ClientConfig, Error> {
-        let settings = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+        let settings = ClientConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()?
             .dangerous()
             .with_custom_certificate_verifier(Arc::<Verifier>::clone(&self.0));

@@ -51,7 +51,6 @@ impl Connector {
     }
 
     /// A channel that is connected.
-    #[must_use]
     pub fn connect(self, endpoint: &Endpoint) -> BoxFuture<'_, Result<Channel, Error>> {
         Box::pin(endpoint.connect_with_connector(self.0))
     }

@@ -179,7 +179,7 @@ struct Seat(Arc<AtomicUsize>);
 
 impl Seat {
     fn take(count: &Arc<AtomicUsize>) -> Option<Self> {
-        let taken = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |taken| {
+        let taken = count.try_update(Ordering::Relaxed, Ordering::Relaxed, |taken| {
             (taken < CONNECTIONS_PER_PEER_MAX).then_some(taken + 1)
         });
         taken.is_ok().then(|| Self(count.clone()))

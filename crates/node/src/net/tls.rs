@@ -14,6 +14,7 @@ use rustls::{ClientConfig, ServerConfig, SignatureScheme};
 
 use super::certificate::certified_key;
 use super::error::TlsError;
+use super::provider::provider;
 use super::verifier::{ExpectedServer, KnownClients, identity_of};
 
 const ALPN: &[u8] = b"h2";
@@ -245,10 +246,6 @@ fn server_config(
 
 fn size_of(identities: &[IdentityKey]) -> u16 {
     u16::try_from(identities.len()).expect("committees are small")
-}
-
-fn provider() -> Arc<rustls::crypto::CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// A name under `.internal`, which no registrar sells. A DNS label has at most 63 characters, so half of the chain's id

@@ -17,6 +17,7 @@ use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, SignatureScheme,
 };
 
+use super::provider::provider;
 use super::tls::chain_in;
 
 /// `SubjectPublicKeyInfo` of an Ed25519 key, up to the key (RFC 8410, 4).
@@ -26,7 +27,7 @@ const SPKI_PREFIX: [u8; 12] = [
 
 /// The one signature algorithm of handshakes.
 fn algorithms() -> WebPkiSupportedAlgorithms {
-    rustls::crypto::ring::default_provider().signature_verification_algorithms
+    provider().signature_verification_algorithms
 }
 
 /// The Ed25519 key of a certificate.

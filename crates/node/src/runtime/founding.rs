@@ -1,7 +1,6 @@
 //! Where nobody sits any more. Whom the beacon has drawn for a lost shard enrols on the beacon's log, gets its share from the dealings there,
 //! and says so (SH20). Whoever still has the shard's state learns from the beacon's record who goes on, and tells the others.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -368,9 +367,9 @@ pub(super) async fn until_replaced(config: &Config, genesis: &Genesis, term: &Te
 pub(super) async fn look_now_and_then(
     founder: Option<Founder>,
     tell: impl Fn(Option<&'static str>),
-) -> Infallible {
+) -> ! {
     let Some(mut founder) = founder else {
-        return std::future::pending().await;
+        std::future::pending::<!>().await
     };
     loop {
         founder.look().await;

@@ -4,7 +4,6 @@ mod effects;
 mod latencies;
 mod work;
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
@@ -200,7 +199,7 @@ pub(crate) struct Shared {
     journal_room: ByteBudget,
     execution_room: ByteBudget,
     /// Dropped after everything else, the open store above all: see [`Shared::new`].
-    _released: oneshot::Sender<Infallible>,
+    _released: oneshot::Sender<!>,
 }
 
 /// The sending ends that effects go to.
@@ -250,7 +249,7 @@ pub(crate) struct Parts {
 impl Shared {
     /// The receiver resolves, to an error, once nobody uses this any more and the store is closed.
     #[inline]
-    pub(crate) fn new(parts: Parts, channels: Channels) -> (Self, oneshot::Receiver<Infallible>) {
+    pub(crate) fn new(parts: Parts, channels: Channels) -> (Self, oneshot::Receiver<!>) {
         let members = parts.committee.members().len();
         let (_released, released) = oneshot::channel();
         let shared = Self {

@@ -138,7 +138,7 @@ impl StandingBy {
 pub(crate) fn warn_of_taken(listen: &Listen, has_peer: bool) {
     let later = [
         ("public", Some(listen.public)),
-        ("peer", Some(listen.peer).filter(|_| !has_peer)),
+        ("peer", (!has_peer).then_some(listen.peer)),
         ("http", listen.http),
     ];
     for (name, address) in later {

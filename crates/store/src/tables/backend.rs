@@ -23,24 +23,36 @@ impl<F: DiskFile> DiskBackend<F> {
 }
 
 impl<F: DiskFile> StorageBackend for DiskBackend<F> {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.0.length()?)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         Ok(self.0.read_at(offset, out)?)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         Ok(self.0.set_len(len)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(self.0.sync()?)
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         Ok(self.0.write_at(offset, data)?)
+    }
+}
+
+impl From<DiskError> for BackendError {
+    fn from(error: DiskError) -> Self {
+        io::Error::from(error).into()
+    }
+}
+
+impl From<BackendError> for DiskError {
+    fn from(error: BackendError) -> Self {
+        io::Error::from(error).into()
     }
 }
 
@@ -86,29 +98,29 @@ pub(super) struct Patient<B> {
 }
 
 impl<B: StorageBackend> StorageBackend for Patient<B> {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.storage.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.storage.read(offset, out)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let mut write = || Ok(self.storage.set_len(len)?);
         Ok(self.patience.run(&mut write)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.storage.sync_data()
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut write = || Ok(self.storage.write(offset, data)?);
         Ok(self.patience.run(&mut write)?)
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.storage.close()
     }
 

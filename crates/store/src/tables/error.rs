@@ -99,6 +99,7 @@ macro_rules! through_redb_error {
 }
 
 through_redb_error!(
+    redb::BackendError,
     redb::DatabaseError,
     redb::TransactionError,
     redb::TableError,

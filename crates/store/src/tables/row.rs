@@ -103,7 +103,7 @@ pub(super) fn seal_all(database: &Database) -> Result<(), TablesError> {
                 .as_deref()
                 .map_or(std::ops::Bound::Unbounded, std::ops::Bound::Excluded);
             let page: Vec<(Vec<u8>, Vec<u8>)> = table
-                .range::<&[u8]>((from, std::ops::Bound::Unbounded))?
+                .range((from, std::ops::Bound::Unbounded))?
                 .take(PAGE)
                 .map(|entry| {
                     entry.map(|(key, value)| (key.value().to_vec(), value.value().to_vec()))

@@ -51,7 +51,7 @@ impl<'a> Snapshot<'a> {
     ) -> Result<Vec<KeyValue>, TablesError> {
         self.in_table(table, |opened| {
             opened
-                .range::<&[u8]>(range)?
+                .range(range)?
                 .take(limit)
                 .map(|entry| self.entry(table, &entry?))
                 .collect()
@@ -70,7 +70,7 @@ impl<'a> Snapshot<'a> {
     ) -> Result<Vec<KeyValue>, TablesError> {
         self.in_table(table, |opened| {
             opened
-                .range::<&[u8]>(range)?
+                .range(range)?
                 .rev()
                 .take(limit)
                 .map(|entry| self.entry(table, &entry?))

@@ -29,7 +29,7 @@ struct Changed {
 }
 
 impl<B: StorageBackend> Unchanged<B> {
-    pub(super) fn new(storage: B) -> io::Result<Self> {
+    pub(super) fn new(storage: B) -> Result<Self, BackendError> {
         let len = storage.len()?;
         let changed = Changed {
             below: len,
@@ -48,7 +48,7 @@ impl<B: StorageBackend> Unchanged<B> {
     }
 
     /// Fills `out` with what lies below the changes; zeros where nothing does.
-    fn read_below(&self, below: u64, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read_below(&self, below: u64, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let there = below.saturating_sub(offset).min(out.len() as u64);
         let (there, beyond) = out.split_at_mut(as_usize(there));
         beyond.fill(0);
@@ -79,15 +79,15 @@ fn as_usize(bytes: u64) -> usize {
 }
 
 impl<B: StorageBackend> StorageBackend for Unchanged<B> {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.changed().len)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let changed = self.changed();
         let end = offset.checked_add(out.len() as u64);
         if end.is_none_or(|end| end > changed.len) {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
         }
         self.read_below(changed.below, offset, out)?;
         for (piece, within, part) in pieces(offset, out.len()) {
@@ -99,7 +99,7 @@ impl<B: StorageBackend> StorageBackend for Unchanged<B> {
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let mut changed = self.changed();
         if len < changed.len {
             changed.below = changed.below.min(len);
@@ -112,11 +112,11 @@ impl<B: StorageBackend> StorageBackend for Unchanged<B> {
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut changed = self.changed();
         for (piece, within, part) in pieces(offset, data.len()) {
             let mut bytes = match changed.pieces.remove(&piece) {
@@ -134,7 +134,7 @@ impl<B: StorageBackend> StorageBackend for Unchanged<B> {
         Ok(())
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.storage.close()
     }
 

@@ -219,7 +219,6 @@ fn run<S: Subtrees + ?Sized>(list: &S, low: u64, high: u64) -> Result<Option<Has
 
 #[cfg(test)]
 mod tests {
-    use core::convert::Infallible;
 
     use proptest::prelude::*;
 
@@ -240,13 +239,13 @@ mod tests {
     }
 
     impl Subtrees for Kept {
-        type Error = Infallible;
+        type Error = !;
 
-        fn entry(&self, number: u64) -> Result<Option<Hash32>, Infallible> {
+        fn entry(&self, number: u64) -> Result<Option<Hash32>, !> {
             Ok(self.entries.contains(&number).then(|| entry(number)))
         }
 
-        fn stored(&self, subtree: Subtree) -> Result<Option<Hash32>, Infallible> {
+        fn stored(&self, subtree: Subtree) -> Result<Option<Hash32>, !> {
             Ok(self.stored.get(&subtree).copied())
         }
     }

@@ -59,7 +59,7 @@ fn change(map: &mut PagedMap<u16, u16>, tree: &mut Tree, (step, key, other): (u8
         1 => {
             let keep = |at: &u16, value: &mut u16| {
                 *value += 1;
-                !run.contains(at) && at % (1 + other % 4) == 0
+                !run.contains(at) && at.is_multiple_of(1 + other % 4)
             };
             map.retain(keep);
             tree.retain(keep);

@@ -95,8 +95,13 @@ pub(in super::super) fn negate_g1(sum: &mut blst_p1) {
 /// A point of G1 as its limbs.
 pub(in super::super) fn g1_words(point: &blst_p1_affine) -> [u64; g1::WORDS] {
     let mut words = [0; g1::WORDS];
-    for (place, coordinate) in words.chunks_exact_mut(LIMBS).zip([&point.x, &point.y]) {
-        place.copy_from_slice(&coordinate.l);
+    for (place, coordinate) in words
+        .as_chunks_mut::<LIMBS>()
+        .0
+        .iter_mut()
+        .zip([&point.x, &point.y])
+    {
+        *place = coordinate.l;
     }
     words
 }
@@ -106,9 +111,9 @@ pub(in super::super) fn g1_from_words(words: &[u64; g1::WORDS], negate: bool) ->
     let mut point = blst_p1_affine::default();
     for (coordinate, place) in [&mut point.x, &mut point.y]
         .into_iter()
-        .zip(words.chunks_exact(LIMBS))
+        .zip(words.as_chunks().0)
     {
-        coordinate.l.copy_from_slice(place);
+        coordinate.l = *place;
     }
     // SAFETY: see the text of the module above; blst allows the alias and negates zero to zero.
     unsafe { blst_fp_cneg(&raw mut point.y, &raw const point.y, negate) };
@@ -119,8 +124,8 @@ pub(in super::super) fn g1_from_words(words: &[u64; g1::WORDS], negate: bool) ->
 pub(in super::super) fn g2_words(point: &blst_p2_affine) -> [u64; g2::WORDS] {
     let mut words = [0; g2::WORDS];
     let coordinates = point.x.fp.iter().chain(&point.y.fp);
-    for (place, coordinate) in words.chunks_exact_mut(LIMBS).zip(coordinates) {
-        place.copy_from_slice(&coordinate.l);
+    for (place, coordinate) in words.as_chunks_mut::<LIMBS>().0.iter_mut().zip(coordinates) {
+        *place = coordinate.l;
     }
     words
 }
@@ -129,8 +134,8 @@ pub(in super::super) fn g2_words(point: &blst_p2_affine) -> [u64; g2::WORDS] {
 pub(in super::super) fn g2_from_words(words: &[u64; g2::WORDS], negate: bool) -> blst_p2_affine {
     let mut point = blst_p2_affine::default();
     let coordinates = point.x.fp.iter_mut().chain(&mut point.y.fp);
-    for (coordinate, place) in coordinates.zip(words.chunks_exact(LIMBS)) {
-        coordinate.l.copy_from_slice(place);
+    for (coordinate, place) in coordinates.zip(words.as_chunks().0) {
+        coordinate.l = *place;
     }
     // SAFETY: see the text of the module above; blst allows the alias and negates zero to zero.
     unsafe { blst_fp2_cneg(&raw mut point.y, &raw const point.y, negate) };

@@ -359,7 +359,7 @@ fn what_was_sent_before_a_restart_is_neither_repeated_nor_contradicted() {
     // Another estimate, and another order of arrival.
     member.agreement.start(true, &mut member.out);
     unanimous(&mut member, 0, true);
-    let sent: Vec<_> = member.out.drain(..).collect();
+    let sent = std::mem::take(&mut member.out);
     assert_eq!(
         sent,
         [Output::Send(echo1(0, true))],

@@ -1,6 +1,5 @@
 //! The market behind the venue: a perpetual, whose oracle's price falls by 30 % half way, and people with money and lines of credit.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::anyhow;
@@ -235,7 +234,7 @@ impl Exchange {
         clients: &[Client],
         trust: &Trust,
         every: Duration,
-    ) -> Result<Infallible, Failure> {
+    ) -> Result<!, Failure> {
         let mut position = 0;
         loop {
             match self.tell_price(&clients[position], trust, false).await {

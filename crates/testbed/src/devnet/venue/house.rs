@@ -1,6 +1,5 @@
 //! The venue as a child process.
 
-use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -95,7 +94,7 @@ impl House {
     }
 
     /// Fails when it has ended.
-    pub(super) async fn watch(&mut self) -> Result<Infallible, Failure> {
+    pub(super) async fn watch(&mut self) -> Result<!, Failure> {
         loop {
             self.require_running()?;
             sleep(POLL).await;
