@@ -4,8 +4,10 @@
 //! | --- | --- |
 //! | [`LightClientBootstrap`] | `/eth/v1/beacon/light_client/bootstrap/ROOT` |
 //! | [`LightClientUpdate`] | `/eth/v1/beacon/light_client/updates`, and `finality_update`, without a next committee |
+//! | [`block_header`] | `eth_getBlockByHash` |
 //! | [`AccountProof`] | `eth_getProof` |
 
+pub(crate) mod block;
 mod header;
 mod text;
 
@@ -14,11 +16,13 @@ use alloc::vec::Vec;
 use quorate_types::{EthereumForks, EthereumLayout, EthereumStart, Hash32};
 use serde::{Deserialize, Serialize};
 
+use crate::block::BlockHeader;
 use crate::committee::{depth, root, siblings};
 use crate::layout;
 use crate::merkle;
 use crate::update::{Absent, BeaconHeader, CommitteeProof, NextCommittee, Update};
 use crate::vault::{Deposit, DepositProof, TrieNode};
+pub use block::block_header;
 pub use header::{ExecutionHeader, LightClientHeader, NodeHeader};
 pub use text::{Bytes, Hex, Number};
 
@@ -119,6 +123,11 @@ pub enum ApiError {
         /// The header's slot.
         slot: u64,
     },
+    /// An execution block whose fields do not give its hash.
+    #[error(
+        "the block's fields do not give its hash: the execution node is wrong, or of a fork that this program does not know"
+    )]
+    Block,
     /// A proof of other places than one was asked for.
     #[error("the proof is not about one place")]
     Places,
@@ -204,7 +213,7 @@ impl LightClientUpdate {
     /// What a client takes of it, if `committee` is the one that signed. Whether it is true is for the client to say.
     ///
     /// # Errors
-    /// [`ApiError::Members`].
+    /// [`ApiError::Members`], and [`ApiError::Fork`] for a final header that no known fork has.
     pub fn to_update(
         &self,
         forks: &EthereumForks,
@@ -217,17 +226,18 @@ impl LightClientUpdate {
                 path: hashes(&self.next_sync_committee_branch),
             })
         });
-        let execution = &self.finalized_header.execution;
+        let slot = self.finalized_header.beacon.slot.0;
+        let place = forks
+            .at(slot)
+            .map(|fork| layout::execution_block(fork.layout));
+        let execution = place.and_then(|place| self.finalized_header.execution_block(place));
+        let (execution_block, execution_path) = execution.ok_or(ApiError::Fork { slot })?;
         Ok(Update {
             attested: (&self.attested_header.beacon).into(),
             finalized: (&self.finalized_header.beacon).into(),
             finality_path: hashes(&self.finality_branch),
-            execution_state: Hash32(execution.state_root.0),
-            execution_path: [
-                execution.path_of_state(),
-                hashes(&self.finalized_header.execution_branch),
-            ]
-            .concat(),
+            execution_block,
+            execution_path,
             signature_slot: self.signature_slot.0,
             signature: self.sync_aggregate.sync_committee_signature.0,
             committee: committee.proof(forks, &self.sync_aggregate.sync_committee_bits.0)?,
@@ -237,11 +247,16 @@ impl LightClientUpdate {
 }
 
 impl AccountProof {
-    /// The proof of a deposit, if this is about the vault and the deposit's place, under the final state of a slot.
+    /// The proof of a deposit, if this is about the vault and the deposit's place, after the block that is final with a slot.
     ///
     /// # Errors
     /// [`ApiError::Places`].
-    pub fn to_proof(&self, deposit: Deposit, slot: u64) -> Result<DepositProof, ApiError> {
+    pub fn to_proof(
+        &self,
+        deposit: Deposit,
+        slot: u64,
+        header: BlockHeader,
+    ) -> Result<DepositProof, ApiError> {
         let nodes = |nodes: &[Bytes]| nodes.iter().map(|node| TrieNode(node.0.clone())).collect();
         let [storage] = self.storage_proof.as_slice() else {
             return Err(ApiError::Places);
@@ -249,6 +264,7 @@ impl AccountProof {
         Ok(DepositProof {
             deposit,
             slot,
+            header,
             account: nodes(&self.account_proof),
             storage: nodes(&storage.proof),
         })
@@ -272,6 +288,7 @@ pub fn layout_of(fork: &str) -> Option<EthereumLayout> {
         "CAPELLA" => Some(EthereumLayout::Capella),
         "DENEB" => Some(EthereumLayout::Deneb),
         "ELECTRA" | "FULU" => Some(EthereumLayout::Electra),
+        "GLOAS" => Some(EthereumLayout::Gloas),
         _ => None,
     }
 }

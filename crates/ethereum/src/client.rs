@@ -9,20 +9,20 @@ use quorate_types::{
 
 use crate::claim::Claim;
 use crate::error::{DepositError, UpdateError};
-use crate::limits::STATES_MAX;
+use crate::limits::BLOCKS_MAX;
 use crate::trie::{storage_root, stored_word};
 use crate::update::Update;
 use crate::vault::{Deposit, DepositProof};
 
-/// The execution state after a final block.
+/// An execution block that is final.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FinalState {
-    /// The block's slot.
+pub struct FinalBlock {
+    /// Slot of the beacon block that it is final with.
     pub slot: u64,
-    /// The state's root.
-    pub root: Hash32,
+    /// Its hash.
+    pub hash: Hash32,
 }
-codec_struct!(FinalState { slot, root });
+codec_struct!(FinalBlock { slot, hash });
 
 /// All that is remembered of Ethereum: 700 bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,8 +35,8 @@ pub struct Client {
     sitting: Hash32,
     /// Root of the next one's, once it is proved.
     next: Option<Hash32>,
-    /// Execution states after the newest final headers, ascending.
-    states: Vec<FinalState>,
+    /// Execution blocks of the newest final headers, ascending.
+    blocks: Vec<FinalBlock>,
     /// How many deposits were taken.
     deposits: u64,
 }
@@ -61,7 +61,7 @@ impl Client {
             period: forks.period(start.slot),
             sitting: start.committee,
             next: None,
-            states: Vec::new(),
+            blocks: Vec::new(),
             deposits: 0,
         }
     }
@@ -78,10 +78,10 @@ impl Client {
         self.period + 1 + u64::from(self.next.is_some())
     }
 
-    /// The execution states that deposits may be proved under, ascending.
+    /// The execution blocks that deposits may be proved under, ascending.
     #[must_use]
-    pub fn states(&self) -> &[FinalState] {
-        &self.states
+    pub fn blocks(&self) -> &[FinalBlock] {
+        &self.blocks
     }
 
     /// How many deposits were taken: the next one's number.
@@ -125,12 +125,12 @@ impl Client {
         if news.is_newer {
             let slot = update.finalized.slot;
             self.slot = slot;
-            if self.states.len() >= STATES_MAX as usize {
-                self.states.remove(0);
+            if self.blocks.len() >= BLOCKS_MAX as usize {
+                self.blocks.remove(0);
             }
-            self.states.push(FinalState {
+            self.blocks.push(FinalBlock {
                 slot,
-                root: update.execution_state,
+                hash: update.execution_block,
             });
         }
         Ok(())
@@ -193,9 +193,14 @@ impl Client {
         if number < self.deposits {
             return Err(DepositError::Done { number });
         }
-        let state = self.states.iter().find(|state| state.slot == slot);
-        let state = state.ok_or(DepositError::State { slot })?;
-        let storage = storage_root(&state.root, vault, &proof.account);
+        let block = self.blocks.iter().find(|block| block.slot == slot);
+        let block = block.ok_or(DepositError::Block { slot })?;
+        let state = proof
+            .header
+            .state()
+            .filter(|_| proof.header.hash() == block.hash);
+        let state = state.ok_or(DepositError::Header)?;
+        let storage = storage_root(&state, vault, &proof.account);
         let storage = storage.map_err(|_| DepositError::Vault)?;
         let stored = stored_word(&storage, &Deposit::place(number), &proof.storage);
         if stored != Ok(deposit.hash()) {
@@ -217,7 +222,7 @@ impl Encode for Client {
         self.period.encode(out);
         self.sitting.encode(out);
         encode_option(self.next.as_ref(), out);
-        encode_list(&self.states, out);
+        encode_list(&self.blocks, out);
         self.deposits.encode(out);
     }
 }
@@ -230,7 +235,7 @@ impl Decode for Client {
             period: Decode::decode(reader)?,
             sitting: Decode::decode(reader)?,
             next: decode_option(reader, "next committee")?,
-            states: reader.list("final states", STATES_MAX)?,
+            blocks: reader.list("final blocks", BLOCKS_MAX)?,
             deposits: Decode::decode(reader)?,
         })
     }

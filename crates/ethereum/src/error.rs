@@ -37,8 +37,8 @@ pub enum UpdateError {
     /// The header that should be final is not what the signed one calls so.
     #[error("the signed header does not call the other one final")]
     NotFinal,
-    /// The execution state is not that of the final block.
-    #[error("the execution state is not that of the final block")]
+    /// The execution block is not that of the final header.
+    #[error("the execution block is not that of the final header")]
     Execution,
     /// A next committee that the signed header's state does not have, that is not final yet, or another one than is known.
     #[error("nothing final proves the next committee")]
@@ -57,12 +57,15 @@ pub enum DepositError {
         /// Its number.
         number: u64,
     },
-    /// The proof stands under a state that is not known to be final, or so old that it was forgotten.
-    #[error("the state of slot {slot} is not final, or forgotten: prove it under a newer one")]
-    State {
-        /// The slot of the state.
+    /// The proof stands under a block that is not known to be final, or so old that it was forgotten.
+    #[error("the block of slot {slot} is not final, or forgotten: prove it under a newer one")]
+    Block {
+        /// The slot of the block.
         slot: u64,
     },
+    /// The header is not that of the final block.
+    #[error("the header is not that of the final block")]
+    Header,
     /// The state has no such vault, or the proof is about another contract.
     #[error("the proof is not about the vault")]
     Vault,

@@ -1,6 +1,7 @@
-//! Where fields stand in beacon blocks and states, fork by fork.
+//! Where fields stand in beacon blocks and states, fork by fork, by the generalised indices of Ethereum's specification of light
+//! clients.
 
-use quorate_types::EthereumLayout;
+use quorate_types::EthereumLayout::{self, Capella, Deneb, Electra, Gloas};
 
 /// A place in a tree: the length of its path, and on which sides siblings stand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -9,59 +10,51 @@ pub(crate) struct Place {
     pub(crate) index: usize,
 }
 
-/// Levels between a beacon block's body and its execution payload.
-pub(crate) const PAYLOAD_DEPTH: usize = 4;
-/// The payload's field in the body.
-pub(crate) const PAYLOAD_INDEX: usize = 9;
-/// The state root's field in the payload.
-pub(crate) const STATE_ROOT_INDEX: usize = 2;
-
-/// Fields of a state in a tree of 32, or of 64 from Electra on.
-const fn state_depth(layout: EthereumLayout) -> usize {
-    match layout {
-        EthereumLayout::Capella | EthereumLayout::Deneb => 5,
-        EthereumLayout::Electra => 6,
+impl Place {
+    /// The root has the number 1, and the children of n have 2n and 2n + 1.
+    pub(crate) const fn numbered(number: usize) -> Self {
+        let depth = number.ilog2() as usize;
+        Self {
+            depth,
+            index: number - (1 << depth),
+        }
     }
 }
 
-/// The root of the finalised block in a state: second part of field 20.
+/// The root of the finalised block in a state.
 pub(crate) const fn finalized(layout: EthereumLayout) -> Place {
-    Place {
-        depth: state_depth(layout) + 1,
-        index: 20 << 1 | 1,
-    }
+    Place::numbered(match layout {
+        Capella | Deneb => 105,
+        Electra => 169,
+        Gloas => 735,
+    })
 }
 
 /// The sitting sync committee in a state.
 #[cfg(feature = "api")]
 pub(crate) const fn current_committee(layout: EthereumLayout) -> Place {
-    Place {
-        depth: state_depth(layout),
-        index: 22,
-    }
+    Place::numbered(match layout {
+        Capella | Deneb => 54,
+        Electra => 86,
+        Gloas => 2_945,
+    })
 }
 
 /// The next sync committee in a state.
 pub(crate) const fn next_committee(layout: EthereumLayout) -> Place {
-    Place {
-        depth: state_depth(layout),
-        index: 23,
-    }
+    Place::numbered(match layout {
+        Capella | Deneb => 55,
+        Electra => 87,
+        Gloas => 2_946,
+    })
 }
 
-/// Levels of an execution payload's fields.
-pub(crate) const fn payload_fields_depth(layout: EthereumLayout) -> usize {
-    match layout {
-        EthereumLayout::Capella => 4,
-        EthereumLayout::Deneb | EthereumLayout::Electra => 5,
-    }
-}
-
-/// The execution state's root in a block's body.
-pub(crate) const fn execution_state(layout: EthereumLayout) -> Place {
-    let fields = payload_fields_depth(layout);
-    Place {
-        depth: fields + PAYLOAD_DEPTH,
-        index: PAYLOAD_INDEX << fields | STATE_ROOT_INDEX,
-    }
+/// In a beacon block's body, the hash of the newest execution block that is final with it: its own payload's, and from Gloas on that
+/// of the block which its bid builds on.
+pub(crate) const fn execution_block(layout: EthereumLayout) -> Place {
+    Place::numbered(match layout {
+        Capella => 412,
+        Deneb | Electra => 812,
+        Gloas => 2_856,
+    })
 }

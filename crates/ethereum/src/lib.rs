@@ -1,7 +1,7 @@
 //! Ethereum as a chain that trusts nobody can see it: what its sync committees signed and finalised, and what a contract there has
 //! stored.
 //!
-//! - [`Client`] is all that is remembered: two sync committees, the newest final states, and how many deposits were taken.
+//! - [`Client`] is all that is remembered: two sync committees, the newest final blocks, and how many deposits were taken.
 //!   [`Client::advance`] takes an [`Update`], [`Client::deposit`] a [`DepositProof`]. What fails changes nothing.
 //! - [`EthereumForks`](quorate_types::EthereumForks) say by which rules a slot is read. They are an argument, as is the vault.
 //! - [`Claim`] is the one signature of an update, for whoever verifies it before its turn.
@@ -41,6 +41,7 @@ extern crate std;
 
 #[cfg(feature = "api")]
 pub mod api;
+mod block;
 mod claim;
 mod client;
 mod committee;
@@ -49,12 +50,14 @@ mod layout;
 mod merkle;
 #[cfg(feature = "mock")]
 pub mod mock;
+mod rlp;
 mod trie;
 mod update;
 mod vault;
 
+pub use block::BlockHeader;
 pub use claim::Claim;
-pub use client::{Client, FinalState};
+pub use client::{Client, FinalBlock};
 pub use error::{DepositError, UpdateError};
 pub use trie::{TrieError, storage_root, stored_word};
 pub use update::{Absent, BeaconHeader, CommitteeProof, NextCommittee, Update};

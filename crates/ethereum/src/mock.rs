@@ -3,9 +3,11 @@
 //! Anybody can sign for it. Its epochs have 8 slots and its periods 8 epochs, as on Ethereum's own test networks.
 
 mod nodes;
+mod tree;
 mod trie;
 
 use alloc::collections::BTreeMap;
+use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
@@ -14,19 +16,26 @@ use quorate_types::{
     AssetId, ChainId, EthereumAddress, EthereumFork, EthereumForks, EthereumGenesis,
     EthereumLayout, EthereumPreset, EthereumStart, Hash32, IdentityKey,
 };
+use serde_json::{Value, json};
 
+use crate::api::block::encoded;
 use crate::api::{
     AccountProof, Bytes, ExecutionHeader, Hex, LightClientBootstrap, LightClientHeader,
     LightClientUpdate, Number, StorageProof, SyncAggregate, SyncCommittee,
 };
+use crate::block::BlockHeader;
 use crate::claim::DST;
+use crate::layout::{self, Place};
 use crate::merkle;
 use crate::update::{BeaconHeader, Update};
 use crate::vault::{Deposit, DepositProof, keccak256};
 pub use nodes::Nodes;
+use tree::Tree;
 
 /// Slots of an epoch.
 const EPOCH: u64 = 8;
+/// The execution payload in the body of a block from before Gloas.
+const PAYLOAD: Place = Place::numbered(25);
 /// Accounts beside the vault, so that paths have some length.
 const OTHERS: u8 = 40;
 
@@ -45,12 +54,6 @@ pub struct Mock {
     finals: BTreeMap<u64, Storage>,
     /// Committees by period, with their roots.
     committees: BTreeMap<u64, (SyncCommittee, Hash32)>,
-}
-
-/// A beacon block with its state's tree.
-struct Block {
-    header: LightClientHeader,
-    state: Vec<Vec<Hash32>>,
 }
 
 impl Mock {
@@ -83,6 +86,17 @@ impl Mock {
         };
         mock.seat_committees();
         mock
+    }
+
+    /// The same, with Gloas from an epoch on.
+    #[must_use]
+    pub fn with_gloas(mut self, epoch: u64) -> Self {
+        self.forks.forks.push(EthereumFork {
+            epoch,
+            version: [7, 0, 0, 1],
+            layout: EthereumLayout::Gloas,
+        });
+        self
     }
 
     /// Draws the committees that the newest final epoch and what is said of it need.
@@ -203,35 +217,29 @@ impl Mock {
     #[must_use]
     pub fn answer(&self, absent: &[u16]) -> LightClientUpdate {
         let slot = self.final_slot();
-        let finalized = self.block(slot, &Hash32::ZERO).header;
-        let root = BeaconHeader::from(&finalized.beacon).root();
         // Two epochs later everybody knows.
-        let attested = self.block(slot + 2 * EPOCH, &root);
-        let signature_slot = slot + 2 * EPOCH + 1;
-        let period = self.forks.period(slot + 2 * EPOCH);
-        let path = |index| {
-            merkle::path(&attested.state, index)
-                .into_iter()
-                .map(|hash| Hex(hash.0))
-        };
-        // The checkpoint has the epoch beside the root.
-        let epoch = Hex(merkle::number(slot / EPOCH).0);
+        let (attested_slot, signature_slot) = (slot + 2 * EPOCH, slot + 2 * EPOCH + 1);
+        let layout = self.layout(attested_slot);
+        let (finalized, _) = self.block(slot, &Hash32::ZERO, layout);
+        let root = BeaconHeader::from(&finalized.beacon).root();
+        let (attested, state) = self.block(attested_slot, &root, layout);
+        let period = self.forks.period(attested_slot);
         let is_certain = period == self.forks.period(slot);
         let mut answer = LightClientUpdate {
             next_sync_committee: is_certain.then(|| self.committee(period + 1)),
             next_sync_committee_branch: if is_certain {
-                path(23).collect()
+                state.path(layout::next_committee(layout))
             } else {
                 Vec::new()
             },
             finalized_header: finalized,
-            finality_branch: [epoch].into_iter().chain(path(20)).collect(),
+            finality_branch: state.path(layout::finalized(layout)),
             sync_aggregate: SyncAggregate {
                 sync_committee_bits: Bytes(Vec::new()),
                 sync_committee_signature: Hex([0; 96]),
             },
             signature_slot: Number(signature_slot),
-            attested_header: attested.header,
+            attested_header: attested,
         };
         self.sign(&mut answer, absent);
         answer
@@ -266,13 +274,13 @@ impl Mock {
 
     /// The same of any final slot.
     fn bootstrap_at(&self, slot: u64) -> (Hash32, LightClientBootstrap) {
-        let block = self.block(slot, &Hash32::ZERO);
-        let path = merkle::path(&block.state, 22).into_iter();
-        let root = BeaconHeader::from(&block.header.beacon).root();
+        let layout = self.layout(slot);
+        let (header, state) = self.block(slot, &Hash32::ZERO, layout);
+        let root = BeaconHeader::from(&header.beacon).root();
         let bootstrap = LightClientBootstrap {
-            header: block.header,
+            header,
             current_sync_committee: self.committee(self.forks.period(slot)),
-            current_sync_committee_branch: path.map(|hash| Hex(hash.0)).collect(),
+            current_sync_committee_branch: state.path(layout::current_committee(layout)),
         };
         (root, bootstrap)
     }
@@ -308,7 +316,7 @@ impl Mock {
         let proof = self.account_proof(slot, &self.vault, &place);
         let proof = proof.expect("the vault is in every state");
         proof
-            .to_proof(*deposit, slot)
+            .to_proof(*deposit, slot, self.header(slot))
             .expect("it is about one place")
     }
 
@@ -353,45 +361,91 @@ impl Mock {
         (self.seed % 1_000_000) * 1_000_000_000 + period * 1_000 + u64::from(index) + 1
     }
 
-    /// The block of a slot, whose state calls one root final.
-    fn block(&self, slot: u64, finalized: &Hash32) -> Block {
-        let period = self.forks.period(slot);
-        let mut state: Vec<Hash32> = (0..37).map(merkle::number).collect();
-        let final_epoch = merkle::number((slot / EPOCH).saturating_sub(2));
-        state[20] = merkle::pair(&final_epoch, finalized);
-        state[22] = self.root_of(period);
-        state[23] = self.root_of(period + 1);
-        let state = merkle::levels(&state, 6);
+    fn layout(&self, slot: u64) -> EthereumLayout {
+        let fork = self.forks.at(slot);
+        fork.map_or(EthereumLayout::Electra, |fork| fork.layout)
+    }
 
+    /// The block of a slot as an answer of some fork tells of it, and its state, which calls one root final.
+    fn block(
+        &self,
+        slot: u64,
+        finalized: &Hash32,
+        told: EthereumLayout,
+    ) -> (LightClientHeader, Tree) {
+        let (period, own) = (self.forks.period(slot), self.layout(slot));
+        let state = Tree::new([
+            (layout::finalized(own), *finalized),
+            (layout::current_committee(own), self.root_of(period)),
+            (layout::next_committee(own), self.root_of(period + 1)),
+        ]);
         let execution = self.execution(slot);
-        let payload = execution.levels()[5][0];
-        let mut body: Vec<Hash32> = (0..13).map(merkle::number).collect();
-        body[9] = payload;
-        let body = merkle::levels(&body, 4);
-        let path = merkle::path(&body, 9).into_iter();
+        let fields = execution.levels();
+        let (place, leaf) = match own {
+            EthereumLayout::Gloas => (layout::execution_block(own), Hash32(execution.block_hash.0)),
+            _ => (PAYLOAD, fields[5][0]),
+        };
+        let body = Tree::new([(place, leaf)]);
+        let mut path = body.path(place);
+        if own != told {
+            let inner = merkle::path(&fields, 12)
+                .into_iter()
+                .map(|hash| Hex(hash.0));
+            path = [Hex([0; 32]); 2]
+                .into_iter()
+                .chain(inner)
+                .chain(path)
+                .collect();
+        }
         let beacon = BeaconHeader {
             slot,
             proposer: 1,
             parent: Hash32::ZERO,
-            state: state[6][0],
-            body: body[4][0],
+            state: state.root(),
+            body: body.root(),
         };
-        Block {
-            header: LightClientHeader {
-                beacon: (&beacon).into(),
-                execution,
-                execution_branch: path.map(|hash| Hex(hash.0)).collect(),
-            },
-            state,
-        }
+        let is_hash = told == EthereumLayout::Gloas;
+        let header = LightClientHeader {
+            beacon: (&beacon).into(),
+            execution_block_hash: is_hash.then_some(execution.block_hash),
+            execution: (!is_hash).then_some(execution),
+            execution_branch: path,
+        };
+        (header, state)
+    }
+
+    /// What `eth_getBlockByHash` answers about the block of a slot, which has that number too: as many fields as are read.
+    fn block_fields(&self, slot: u64) -> Value {
+        let state = trie::state(self.finals.get(&slot).unwrap_or(&self.storage)).0;
+        json!({
+            "parentHash": Hex([1; 32]),
+            "sha3Uncles": Hex([7; 32]),
+            "miner": Hex([2; 20]),
+            "stateRoot": Hex(state.0),
+            "transactionsRoot": Hex([5; 32]),
+            "receiptsRoot": Hex([3; 32]),
+            "logsBloom": Hex([0; 256]),
+            "difficulty": "0x0",
+            "number": format!("{slot:#x}"),
+        })
+    }
+
+    /// The header of the execution block of a slot.
+    ///
+    /// # Panics
+    /// Never: its fields are in hexadecimal digits.
+    #[must_use]
+    pub fn header(&self, slot: u64) -> BlockHeader {
+        let fields = self.block_fields(slot);
+        encoded(|name| fields[name].as_str()).expect("the fields are right")
     }
 
     fn execution(&self, slot: u64) -> ExecutionHeader {
-        let storage = self.finals.get(&slot).unwrap_or(&self.storage);
+        let header = self.header(slot);
         ExecutionHeader {
             parent_hash: Hex([1; 32]),
             fee_recipient: Hex([2; 20]),
-            state_root: Hex(trie::state(storage).0.0),
+            state_root: Hex(header.state().unwrap_or(Hash32::ZERO).0),
             receipts_root: Hex([3; 32]),
             logs_bloom: Hex([0; 256]),
             prev_randao: Hex([4; 32]),
@@ -401,7 +455,7 @@ impl Mock {
             timestamp: Number(6 * slot),
             extra_data: Bytes(b"mock".to_vec()),
             base_fee_per_gas: 7.to_string(),
-            block_hash: Hex(merkle::number(slot).0),
+            block_hash: Hex(header.hash().0),
             transactions_root: Hex([5; 32]),
             withdrawals_root: Hex([6; 32]),
             blob_gas_used: Some(Number(0)),

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use quorate_types::{EthereumAddress, Hash32};
 
+use crate::rlp::{Item, only_list, split};
 use crate::vault::{TrieNode, keccak256};
 
 /// Nibbles of a key.
@@ -26,13 +27,6 @@ pub enum TrieError {
     Absent,
 }
 
-/// An item of Ethereum's encoding, RLP.
-#[derive(Clone, Copy, Debug)]
-enum Item<'a> {
-    Text(&'a [u8]),
-    List(&'a [u8]),
-}
-
 /// The root of an account's storage, under the root of an execution state.
 ///
 /// # Errors
@@ -44,7 +38,7 @@ pub fn storage_root(
 ) -> Result<Hash32, TrieError> {
     let value = value(state, &keccak256(&[&account.0]), nodes)?;
     // Nonce, balance, root of the storage, hash of the code.
-    match items(only_list(value)?).as_deref() {
+    match only_list(value).and_then(items).as_deref() {
         Some([_, _, Item::Text(root), _]) => {
             let root = (*root).try_into().map_err(|_| TrieError::Broken)?;
             Ok(Hash32(root))
@@ -81,7 +75,7 @@ fn value<'a>(root: &Hash32, key: &Hash32, nodes: &'a [TrieNode]) -> Result<&'a [
         if keccak256(&[node]) != expected {
             return Err(TrieError::Broken);
         }
-        let fields = items(only_list(node)?).ok_or(TrieError::Broken)?;
+        let fields = only_list(node).and_then(items).ok_or(TrieError::Broken)?;
         let below = match fields.as_slice() {
             [Item::Text(path), below] => {
                 let (is_leaf, path) = read_path(path).ok_or(TrieError::Broken)?;
@@ -145,14 +139,6 @@ fn read_path(bytes: &[u8]) -> Option<(bool, Vec<u8>)> {
     Some((is_leaf, nibbles))
 }
 
-/// The content of a list that is all there is.
-fn only_list(bytes: &[u8]) -> Result<&[u8], TrieError> {
-    match split(bytes) {
-        Some((Item::List(content), [])) => Ok(content),
-        _ => Err(TrieError::Broken),
-    }
-}
-
 /// The items of a list; none if there are more than a node has.
 fn items(mut content: &[u8]) -> Option<Vec<Item<'_>>> {
     let mut items = Vec::new();
@@ -165,30 +151,4 @@ fn items(mut content: &[u8]) -> Option<Vec<Item<'_>>> {
         }
     }
     Some(items)
-}
-
-/// The first item, and what comes after it.
-fn split(bytes: &[u8]) -> Option<(Item<'_>, &[u8])> {
-    let (first, rest) = bytes.split_first()?;
-    // Below 56 bytes the first one says how many there are, else how many bytes do.
-    let (offset, is_list) = match first {
-        0..=0x7f => return Some((Item::Text(&bytes[..1]), rest)),
-        0x80..=0xbf => (0x80, false),
-        0xc0..=0xff => (0xc0, true),
-    };
-    let (length, rest) = match first - offset {
-        short @ 0..=55 => (usize::from(short), rest),
-        long => {
-            let (digits, rest) = rest.split_at_checked(usize::from(long - 55))?;
-            let add = |sum: usize, digit: &u8| sum.checked_mul(256)?.checked_add((*digit).into());
-            (digits.iter().try_fold(0, add)?, rest)
-        }
-    };
-    let (content, rest) = rest.split_at_checked(length)?;
-    let item = if is_list {
-        Item::List(content)
-    } else {
-        Item::Text(content)
-    };
-    Some((item, rest))
 }

@@ -59,9 +59,9 @@ pub struct Update {
     pub finalized: BeaconHeader,
     /// The path of that header's root in the signed one's state.
     pub finality_path: Vec<Hash32>,
-    /// Root of the execution state after the final block.
-    pub execution_state: Hash32,
-    /// Its path in that block's body.
+    /// Hash of the newest execution block that is final with it.
+    pub execution_block: Hash32,
+    /// Its path in the final header's body.
     pub execution_path: Vec<Hash32>,
     /// When the committee signed: at least a slot later.
     pub signature_slot: u64,
@@ -136,9 +136,9 @@ impl Update {
             in_state(root, path, place, UpdateError::NextCommittee)?;
         }
         require_path(
-            &self.execution_state,
+            &self.execution_block,
             &self.execution_path,
-            layout::execution_state(layout(finalized.slot)?),
+            layout::execution_block(layout(finalized.slot)?),
             (&finalized.body, finalized.slot),
             UpdateError::Execution,
         )
@@ -234,7 +234,7 @@ impl Encode for Update {
         self.attested.encode(out);
         self.finalized.encode(out);
         encode_list(&self.finality_path, out);
-        self.execution_state.encode(out);
+        self.execution_block.encode(out);
         encode_list(&self.execution_path, out);
         self.signature_slot.encode(out);
         self.signature.encode(out);
@@ -249,8 +249,8 @@ impl Decode for Update {
             attested: Decode::decode(reader)?,
             finalized: Decode::decode(reader)?,
             finality_path: reader.list("path of finality", BRANCH_MAX)?,
-            execution_state: Decode::decode(reader)?,
-            execution_path: reader.list("path of a state", BRANCH_MAX)?,
+            execution_block: Decode::decode(reader)?,
+            execution_path: reader.list("path of a block", BRANCH_MAX)?,
             signature_slot: Decode::decode(reader)?,
             signature: Decode::decode(reader)?,
             committee: Decode::decode(reader)?,

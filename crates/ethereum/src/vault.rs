@@ -11,6 +11,7 @@ use quorate_types::{
 };
 use sha3::{Digest, Keccak256};
 
+use crate::block::BlockHeader;
 use crate::limits::{TRIE_NODE_BYTES_MAX, TRIE_PATH_MAX};
 
 /// Ethereum's hash of byte strings, one after another.
@@ -94,14 +95,16 @@ impl Decode for TrieNode {
     }
 }
 
-/// A deposit, and what shows that the vault has it under a final state.
+/// A deposit, and what shows that the vault has it after a final block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DepositProof {
     /// The deposit.
     pub deposit: Deposit,
-    /// Slot of the final header whose execution state it stands under.
+    /// Slot of the beacon block that the execution block is final with.
     pub slot: u64,
-    /// Nodes from that state's root down to the vault's account.
+    /// The execution block's header.
+    pub header: BlockHeader,
+    /// Nodes from its state's root down to the vault's account.
     pub account: Vec<TrieNode>,
     /// Nodes from the root of the vault's storage down to the deposit's place.
     pub storage: Vec<TrieNode>,
@@ -111,6 +114,7 @@ impl Encode for DepositProof {
     fn encode(&self, out: &mut Vec<u8>) {
         self.deposit.encode(out);
         self.slot.encode(out);
+        self.header.encode(out);
         encode_list(&self.account, out);
         encode_list(&self.storage, out);
     }
@@ -121,6 +125,7 @@ impl Decode for DepositProof {
         Ok(Self {
             deposit: Decode::decode(reader)?,
             slot: Decode::decode(reader)?,
+            header: Decode::decode(reader)?,
             account: reader.list("path of an account", TRIE_PATH_MAX)?,
             storage: reader.list("path in a storage", TRIE_PATH_MAX)?,
         })

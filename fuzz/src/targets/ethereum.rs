@@ -71,9 +71,9 @@ fn update(bytes: &[u8]) -> bool {
             "a signature that nobody made"
         );
         assert_eq!(
-            client.states(),
-            SEEN.after.states(),
-            "a state that nobody signed"
+            client.blocks(),
+            SEEN.after.blocks(),
+            "a block that nobody signed"
         );
     } else {
         assert_eq!(client, SEEN.before, "a refused update left a trace");

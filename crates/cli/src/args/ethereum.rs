@@ -58,7 +58,7 @@ pub(crate) struct EthereumRelayArgs {
     /// A beacon node with the light clients' part of the standard API.
     #[arg(long, value_name = "URL", env = BEACON, hide_env_values = true)]
     pub(crate) beacon: String,
-    /// An execution node with `eth_getProof` and `eth_getLogs`.
+    /// An execution node with `eth_getProof`, `eth_getLogs` and `eth_getBlockByHash`.
     #[arg(long, value_name = "URL", env = EXECUTION, hide_env_values = true)]
     pub(crate) execution: String,
     /// The block in which the vault was made: no deposit is looked for before it.

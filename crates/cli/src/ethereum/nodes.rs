@@ -4,8 +4,10 @@ use std::ops::RangeInclusive;
 
 use anyhow::{Context, anyhow, ensure};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_ethereum::api::{AccountProof, Answer, Hex, LightClientBootstrap, LightClientUpdate};
-use quorate_ethereum::{Deposit, keccak256};
+use quorate_ethereum::api::{
+    AccountProof, Answer, Hex, LightClientBootstrap, LightClientUpdate, block_header,
+};
+use quorate_ethereum::{BlockHeader, Deposit, keccak256};
 use quorate_types::{AssetId, ChainId, EthereumAddress, Hash32, IdentityKey};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -132,6 +134,17 @@ impl ExecutionNode {
         );
         serde_json::from_value(said.result)
             .with_context(|| format!("{method} answers something else"))
+    }
+
+    /// The header of a block.
+    pub(super) async fn header(&self, hash: &Hash32) -> anyhow::Result<BlockHeader> {
+        let params = json!([format!("0x{hash}"), false]);
+        let block: Value = self.call("eth_getBlockByHash", params).await?;
+        ensure!(
+            !block.is_null(),
+            "the execution node lacks the final block 0x{hash}: it is behind, or of another network"
+        );
+        Ok(block_header(hash, |name| block[name].as_str())?)
     }
 
     /// A word of the vault's storage. Its `place` is in hexadecimal digits.

@@ -6,16 +6,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::anyhow;
+use anyhow::{Context, anyhow};
 use quorate_console::client::{Client, DEADLINE, within};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_ethereum::api::{LightClientUpdate, SyncCommittee};
-use quorate_ethereum::{BeaconHeader, Client as Known};
+use quorate_ethereum::{BeaconHeader, BlockHeader, Client as Known};
 use quorate_files::config::Log;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, SubmitTransactionResponse, WaitFor};
 use quorate_rpc::types::v1::receipt::Outcome;
 use quorate_settlement::{Body, Ethereum, SignedOperation};
-use quorate_types::{ChainId, Encode, EthereumAddress, EthereumForks, ShardId};
+use quorate_types::{ChainId, Encode, EthereumAddress, EthereumForks, Hash32, ShardId};
 use tracing::{info, warn};
 
 use super::nodes::{BeaconNode, ExecutionNode};
@@ -42,6 +42,7 @@ pub(super) async fn run(args: EthereumRelayArgs, endpoint: &str) -> Result<(), F
         execution: ExecutionNode::new(&args.execution, vault).or_fail(Kind::Usage)?,
         search: Search::new(args.since),
         open: None,
+        header: None,
         committees: BTreeMap::new(),
         market,
         validators,
@@ -89,12 +90,14 @@ struct Carrier {
     search: Search,
     /// A vault, and the chain that it was seen to be open for. That never changes.
     open: Option<(EthereumAddress, ChainId)>,
+    /// The header that was last asked for.
+    header: Option<BlockHeader>,
     /// Sync committees by period, as far as they were needed.
     committees: BTreeMap<u64, SyncCommittee>,
 }
 
 impl Carrier {
-    async fn run(&mut self, interval: Duration) -> std::convert::Infallible {
+    async fn run(&mut self, interval: Duration) -> ! {
         loop {
             match self.carry().await {
                 Ok(true) => continue,
@@ -134,11 +137,7 @@ impl Carrier {
             self.update(&forks, &client, &update).await?;
             return Ok(true);
         }
-        let (slot, block) = (
-            news.finalized_header.beacon.slot.0,
-            news.finalized_header.execution.block_number.0,
-        );
-        if slot > client.slot() {
+        if news.finalized_header.beacon.slot.0 > client.slot() {
             self.update(&forks, &client, &news).await?;
             return Ok(true);
         }
@@ -148,15 +147,27 @@ impl Carrier {
             self.execution.require_open_for(chain).await?;
             self.open = Some((vault, chain));
         }
-        if client.states().iter().all(|state| state.slot != slot) {
+        let Some(newest) = client.blocks().last() else {
             return Ok(false);
-        }
+        };
+        let (header, block) = self.header(&newest.hash).await.or_fail(Kind::Endpoint)?;
         let count = self.execution.count(Some(block)).await;
         if client.deposits() >= count.or_fail(Kind::Endpoint)? {
             return Ok(false);
         }
-        self.deposit(&client, slot, block).await?;
+        self.deposit(&client, newest.slot, header, block).await?;
         Ok(true)
+    }
+
+    /// The header of a block, and its number.
+    async fn header(&mut self, hash: &Hash32) -> anyhow::Result<(BlockHeader, u64)> {
+        let header = match self.header.take() {
+            Some(header) if header.hash() == *hash => header,
+            _ => self.execution.header(hash).await?,
+        };
+        self.header = Some(header.clone());
+        let number = header.number().context("the final block has no number")?;
+        Ok((header, number))
     }
 
     async fn update(
@@ -175,13 +186,19 @@ impl Carrier {
         Ok(())
     }
 
-    async fn deposit(&mut self, before: &Known, slot: u64, block: u64) -> Result<(), Failure> {
+    async fn deposit(
+        &mut self,
+        before: &Known,
+        slot: u64,
+        header: BlockHeader,
+        block: u64,
+    ) -> Result<(), Failure> {
         let number = before.deposits();
         let found = async {
             let events = async |blocks| self.execution.deposits(number, blocks).await;
             let deposit = self.search.find(number, block, events).await?;
             let proof = self.execution.proof(number, block).await?;
-            Ok::<_, anyhow::Error>(proof.to_proof(deposit, slot)?)
+            Ok::<_, anyhow::Error>(proof.to_proof(deposit, slot, header)?)
         };
         let proof = found.await.or_fail(Kind::Endpoint)?;
         let deposit = proof.deposit;

@@ -39,7 +39,7 @@ async fn serve(ethereum: Shared) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn deposits_on_ethereum_reach_a_market() {
-    let ethereum: Shared = Arc::new(Mutex::new(Nodes::new(Mock::new(6))));
+    let ethereum: Shared = Arc::new(Mutex::new(Nodes::new(Mock::new(6).with_gloas(17))));
     let url = serve(Arc::clone(&ethereum)).await;
     let mut committee = Committee::lay_out();
     let file = committee.path("genesis.json");
@@ -156,7 +156,7 @@ async fn deposits_on_ethereum_reach_a_market() {
     first.wait().unwrap();
     ethereum.lock().unwrap().mock.open(genesis.chain_id());
 
-    // Over more than a period, so that committees change on the way.
+    // Over more than a period, so that committees change on the way, and over a fork.
     for round in 0..3_u64 {
         let slot = {
             let mut ethereum = ethereum.lock().unwrap();

@@ -7,19 +7,43 @@ use quorate_types::Hash32;
 use serde::{Deserialize, Serialize};
 
 use super::text::{Bytes, Hex, Number};
-use crate::layout::STATE_ROOT_INDEX;
+use crate::layout::Place;
 use crate::merkle;
 use crate::update::BeaconHeader;
+
+/// The block's hash among the fields of an execution payload.
+const BLOCK_HASH_INDEX: usize = 12;
 
 /// The headers of one block.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LightClientHeader {
     /// The beacon block's.
     pub beacon: NodeHeader,
-    /// That of what it executed.
-    pub execution: ExecutionHeader,
-    /// The latter's path in the beacon block's body.
+    /// That of what it executed, in answers from before Gloas.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub execution: Option<ExecutionHeader>,
+    /// What later answers have instead, also of older blocks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub execution_block_hash: Option<Hex<32>>,
+    /// The path of either in the beacon block's body.
     pub execution_branch: Vec<Hex<32>>,
+}
+
+impl LightClientHeader {
+    /// The execution block's hash, and its path to a place in the body. Gloas fills the paths of older blocks up at their beginning.
+    pub(super) fn execution_block(&self, place: Place) -> Option<(Hash32, Vec<Hash32>)> {
+        let above = self.execution_branch.iter().map(|hash| Hash32(hash.0));
+        if let Some(execution) = &self.execution {
+            let mut path = merkle::path(&execution.levels(), BLOCK_HASH_INDEX);
+            path.extend(above);
+            return Some((Hash32(execution.block_hash.0), path));
+        }
+        let filling = above.len().saturating_sub(place.depth);
+        Some((
+            Hash32(self.execution_block_hash?.0),
+            above.skip(filling).collect(),
+        ))
+    }
 }
 
 /// A [`BeaconHeader`] as beacon nodes write it.
@@ -40,7 +64,7 @@ pub struct NodeHeader {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[expect(
     missing_docs,
-    reason = "Ethereum's specification says what each is; only the state's root is used by itself"
+    reason = "Ethereum's specification says what each is; only the block's hash is used by itself"
 )]
 pub struct ExecutionHeader {
     pub parent_hash: Hex<32>,
@@ -119,10 +143,5 @@ impl ExecutionHeader {
         fields.extend(blobs.into_iter().flatten().map(|gas| merkle::number(gas.0)));
         let depth = fields.len().next_power_of_two().trailing_zeros();
         merkle::levels(&fields, depth)
-    }
-
-    /// The path of the state's root among the fields.
-    pub(crate) fn path_of_state(&self) -> Vec<Hash32> {
-        merkle::path(&self.levels(), STATE_ROOT_INDEX)
     }
 }

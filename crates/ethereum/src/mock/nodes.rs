@@ -90,7 +90,9 @@ impl Nodes {
                 "ALTAIR_FORK_EPOCH": "0",
                 "ELECTRA_FORK_EPOCH": "0",
                 "ELECTRA_FORK_VERSION": "0x05000001",
-                "GLOAS_FORK_EPOCH": u64::MAX.to_string(),
+                "GLOAS_FORK_EPOCH": self.mock.forks.forks.get(1).map_or(u64::MAX, |fork| fork.epoch).to_string(),
+                "GLOAS_FORK_VERSION": "0x07000001",
+                "HEZE_FORK_EPOCH": u64::MAX.to_string(),
                 "BLOB_SCHEDULE": [],
             }),
             "beacon/headers/finalized" => json!({ "root": Hex(self.mock.bootstrap().0.0) }),
@@ -152,6 +154,12 @@ impl Nodes {
             // `balanceOf`.
             "eth_call" if digits(&params[0]["data"])?.starts_with("70a08231") => {
                 json!(format!("0x{:064x}", self.held))
+            }
+            "eth_getBlockByHash" => {
+                let hash = Hash32::from_hex(digits(&params[0])?)?;
+                let mut slots = self.mock.finals.keys().rev();
+                let slot = slots.find(|slot| self.mock.header(**slot).hash() == hash);
+                slot.map_or(Value::Null, |slot| self.mock.block_fields(*slot))
             }
             "eth_getProof" => {
                 let account = EthereumAddress::from_hex(digits(&params[0])?)?;

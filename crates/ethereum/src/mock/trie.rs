@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use quorate_types::{EthereumAddress, Hash32};
 
 use super::Storage;
+use crate::rlp::{list, text};
 use crate::vault::keccak256;
 
 /// A trie's leaves: values by the nibbles of their keys.
@@ -105,27 +106,4 @@ fn packed(nibbles: &[u8], is_leaf: bool) -> Vec<u8> {
     }
     all.extend(nibbles);
     all.chunks(2).map(|two| two[0] << 4 | two[1]).collect()
-}
-
-fn text(bytes: &[u8]) -> Vec<u8> {
-    match bytes {
-        [single @ 0..=0x7f] => [*single].to_vec(),
-        _ => prefixed(0x80, bytes),
-    }
-}
-
-fn list(items: &[Vec<u8>]) -> Vec<u8> {
-    prefixed(0xc0, &items.concat())
-}
-
-fn prefixed(offset: u8, content: &[u8]) -> Vec<u8> {
-    let length = u16::try_from(content.len()).expect("nodes are short");
-    let [high, low] = length.to_be_bytes();
-    let mut bytes = match (high, low) {
-        (0, 0..=55) => [offset + low].to_vec(),
-        (0, _) => [offset + 56, low].to_vec(),
-        _ => [offset + 57, high, low].to_vec(),
-    };
-    bytes.extend(content);
-    bytes
 }

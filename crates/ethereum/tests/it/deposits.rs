@@ -1,4 +1,4 @@
-//! Deposits: each once, in order, out of one vault, under final states alone.
+//! Deposits: each once, in order, out of one vault, after final blocks alone.
 
 use std::collections::BTreeMap;
 
@@ -38,6 +38,19 @@ fn each_deposit_is_taken_once_and_in_order() {
 }
 
 #[test]
+fn deposits_go_on_over_gloas() {
+    let mut ethereum = Mock::new(5).with_gloas(6);
+    let mut client = Client::new(ethereum.forks(), &ethereum.start());
+    for _ in 0..8 {
+        let deposit = paid(&mut ethereum, 1)[0];
+        let update = ethereum.update();
+        client.advance(ethereum.forks(), &update).unwrap();
+        let proof = ethereum.proof(&deposit);
+        assert_eq!(client.deposit(&ethereum.vault(), &proof), Ok(deposit));
+    }
+}
+
+#[test]
 fn what_the_vault_does_not_have_is_refused() {
     let mut ethereum = Mock::new(4);
     let mut client = Client::new(ethereum.forks(), &ethereum.start());
@@ -57,7 +70,7 @@ fn what_the_vault_does_not_have_is_refused() {
     let slot = ethereum.final_slot();
     assert_eq!(
         client.deposit(&vault, &proof),
-        Err(DepositError::State { slot })
+        Err(DepositError::Block { slot })
     );
     client.advance(ethereum.forks(), &update).unwrap();
 
@@ -68,12 +81,27 @@ fn what_the_vault_does_not_have_is_refused() {
     };
     assert_eq!(
         refused(&|proof| proof.slot = before),
-        DepositError::State { slot: before }
+        DepositError::Block { slot: before }
     );
+    // A state that has the deposit, under a header that nobody has called final.
+    let unsigned = ethereum.header(slot + 1);
+    assert_eq!(unsigned.state(), proof.header.state());
+    assert_eq!(
+        refused(&|proof| proof.header = unsigned.clone()),
+        DepositError::Header
+    );
+    for byte in 0..proof.header.0.len() {
+        assert_eq!(
+            refused(&|proof| proof.header.0[byte] ^= 1),
+            DepositError::Header
+        );
+    }
     let elsewhere = ethereum
         .account_proof(slot, &copy, &Deposit::place(0))
         .unwrap();
-    let elsewhere = elsewhere.to_proof(deposit, slot).unwrap();
+    let elsewhere = elsewhere
+        .to_proof(deposit, slot, ethereum.header(slot))
+        .unwrap();
     assert_eq!(
         refused(&|proof| *proof = elsewhere.clone()),
         DepositError::Vault

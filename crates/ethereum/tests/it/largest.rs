@@ -1,12 +1,13 @@
 //! What one side makes, the other reads: the largest of each type, and nothing above it.
 
 use quorate_ethereum::limits::{
-    ABSENT_MAX, ABSENT_SIBLINGS_MAX, BRANCH_MAX, STATES_MAX, TRIE_NODE_BYTES_MAX, TRIE_PATH_MAX,
+    ABSENT_MAX, ABSENT_SIBLINGS_MAX, BLOCKS_MAX, BRANCH_MAX, HEADER_BYTES_MAX, TRIE_NODE_BYTES_MAX,
+    TRIE_PATH_MAX,
 };
 use quorate_ethereum::mock::Mock;
 use quorate_ethereum::{
-    Absent, BeaconHeader, Client, CommitteeProof, Deposit, DepositProof, NextCommittee, TrieNode,
-    Update,
+    Absent, BeaconHeader, BlockHeader, Client, CommitteeProof, Deposit, DepositProof,
+    NextCommittee, TrieNode, Update,
 };
 use quorate_types::{AssetId, CodecError, Decode, Encode, Hash32, IdentityKey};
 
@@ -34,7 +35,7 @@ fn update(absent: u32) -> Update {
         attested: header,
         finalized: header,
         finality_path: hashes(BRANCH_MAX),
-        execution_state: HASH,
+        execution_block: HASH,
         execution_path: hashes(BRANCH_MAX),
         signature_slot: u64::MAX,
         signature: [255; 96],
@@ -63,6 +64,7 @@ fn proof(node_bytes: u32) -> DepositProof {
             amount: u128::MAX,
         },
         slot: u64::MAX,
+        header: BlockHeader(vec![255; HEADER_BYTES_MAX as usize]),
         account: path.clone(),
         storage: path,
     }
@@ -75,7 +77,7 @@ fn the_largest_of_everything_is_read() {
     walk.read(&proof(TRIE_NODE_BYTES_MAX));
     let mut ethereum = Mock::new(2);
     let mut client = Client::new(ethereum.forks(), &ethereum.start());
-    for _ in 0..STATES_MAX {
+    for _ in 0..BLOCKS_MAX {
         let update = ethereum.update();
         client.advance(ethereum.forks(), &update).unwrap();
     }
@@ -83,9 +85,10 @@ fn the_largest_of_everything_is_read() {
     let parts = [
         "Absent",
         "BeaconHeader",
+        "BlockHeader",
         "CommitteeProof",
         "Deposit",
-        "FinalState",
+        "FinalBlock",
         "NextCommittee",
         "TrieNode",
     ];

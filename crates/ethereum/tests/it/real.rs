@@ -1,6 +1,10 @@
-//! Data of the main network and of Ethereum's own tests.
+//! Data of Ethereum's networks and of its own tests.
 
-use quorate_ethereum::api::{AccountProof, LightClientBootstrap, LightClientUpdate, SyncCommittee};
+use std::collections::BTreeMap;
+
+use quorate_ethereum::api::{
+    AccountProof, ApiError, LightClientBootstrap, LightClientUpdate, SyncCommittee, block_header,
+};
 use quorate_ethereum::{
     BeaconHeader, Client, TrieError, TrieNode, UpdateError, storage_root, stored_word,
 };
@@ -93,7 +97,7 @@ fn the_main_network_s_updates_are_followed() {
     assert_eq!(client.slot(), start.slot);
     client.advance(&forks, &later).unwrap();
     assert_eq!((client.slot(), client.missing_period()), (7_070_047, 864));
-    assert_eq!(client.states().len(), 1);
+    assert_eq!(client.blocks().len(), 1);
 
     // The same words under another fork are not theirs.
     forks.forks[0].version = [2, 0, 0, 0];
@@ -108,15 +112,23 @@ fn the_main_network_s_updates_are_followed() {
 fn ethereum_s_own_sequences_end_where_they_should() {
     let data = include_str!("../data/sequences.json");
     let sequences: Vec<Sequence> = serde_json::from_str(data).unwrap();
-    assert_eq!(sequences.len(), 4);
+    assert_eq!(sequences.len(), 6);
     for sequence in sequences {
-        let (version, layout) = if sequence.name.starts_with("deneb") {
-            ([4, 0, 0, 1], EthereumLayout::Deneb)
-        } else {
-            ([5, 0, 0, 1], EthereumLayout::Electra)
+        let (version, layout) = match sequence.name.split_once('/').unwrap().0 {
+            "deneb" => (4, EthereumLayout::Deneb),
+            "electra" => (5, EthereumLayout::Electra),
+            "fulu" => (6, EthereumLayout::Electra),
+            _ => (7, EthereumLayout::Gloas),
         };
         let root = &sequence.validators_root;
-        let forks = forks(EthereumPreset::Minimal, root, version, layout);
+        let mut forks = forks(EthereumPreset::Minimal, root, [version, 0, 0, 1], layout);
+        if sequence.name == "fulu/gloas_fork" {
+            forks.forks.push(EthereumFork {
+                epoch: 3,
+                version: [7, 0, 0, 1],
+                layout: EthereumLayout::Gloas,
+            });
+        }
         let start = sequence.bootstrap.start(&forks, &hash(&sequence.trusted));
         let mut client = Client::new(&forks, &start.unwrap());
         // Committees by period, as a relayer keeps them.
@@ -141,6 +153,23 @@ fn ethereum_s_own_sequences_end_where_they_should() {
         }
         assert!(committees.len() > 1, "{}", sequence.name);
     }
+}
+
+#[test]
+fn headers_from_before_and_after_amsterdam_have_their_hashes() {
+    let data = include_str!("../data/blocks.json");
+    let blocks: Vec<BTreeMap<&str, &str>> = serde_json::from_str(data).unwrap();
+    let numbers = blocks.into_iter().map(|block| {
+        let wanted = hash(block["hash"]);
+        for lacking in block.keys().filter(|name| **name != "hash") {
+            let field = |name: &str| block.get(name).copied().filter(|_| name != *lacking);
+            assert_eq!(block_header(&wanted, field), Err(ApiError::Block));
+        }
+        let header = block_header(&wanted, |name| block.get(name).copied()).unwrap();
+        assert_eq!(header.state(), Some(hash(block["stateRoot"])));
+        header.number().unwrap()
+    });
+    assert_eq!(numbers.collect::<Vec<_>>(), [11_799_104, 11_863_284]);
 }
 
 #[test]

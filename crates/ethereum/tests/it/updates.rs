@@ -63,7 +63,7 @@ fn each_untruth_is_refused_for_what_it_is() {
         UpdateError::NotFinal
     );
     assert_eq!(
-        refused(|update| update.execution_state.0[0] ^= 1),
+        refused(|update| update.execution_block.0[0] ^= 1),
         UpdateError::Execution
     );
     // A next committee that nothing proves.
@@ -205,7 +205,7 @@ fn committees_change_with_the_period_and_only_where_that_is_final() {
         assert_eq!(read, client);
     }
     assert!(early >= 4, "{early}");
-    assert_eq!(client.states().len(), 16);
+    assert_eq!(client.blocks().len(), 16);
     assert!(
         client.to_bytes().len() <= 760,
         "{}",

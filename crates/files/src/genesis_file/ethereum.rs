@@ -63,7 +63,7 @@ macro_rules! document {
     };
 }
 document!(PresetDocument: EthereumPreset { Mainnet, Minimal });
-document!(LayoutDocument: EthereumLayout { Capella, Deneb, Electra });
+document!(LayoutDocument: EthereumLayout { Capella, Deneb, Electra, Gloas });
 
 impl From<&EthereumGenesis> for EthereumDocument {
     fn from(ethereum: &EthereumGenesis) -> Self {

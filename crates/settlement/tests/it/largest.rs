@@ -1,6 +1,6 @@
 //! What one side makes, the other reads: the largest of all that a market is asked to do, and of all that it stores.
 
-use quorate_ethereum::limits::STATES_MAX;
+use quorate_ethereum::limits::BLOCKS_MAX;
 use quorate_ethereum::{
     Absent, BeaconHeader, CommitteeProof, Deposit, DepositProof, NextCommittee, TrieNode, Update,
 };
@@ -235,9 +235,9 @@ fn update() -> Update {
     Update {
         attested: header,
         finalized: header,
-        finality_path: vec![HASH; 7],
-        execution_state: HASH,
-        execution_path: vec![HASH; 9],
+        finality_path: vec![HASH; 9],
+        execution_block: HASH,
+        execution_path: vec![HASH; 11],
         signature_slot: u64::MAX,
         signature: [255; 96],
         committee: CommitteeProof {
@@ -253,12 +253,12 @@ fn update() -> Update {
         },
         next: Some(NextCommittee {
             root: HASH,
-            path: vec![HASH; 6],
+            path: vec![HASH; 11],
         }),
     }
 }
 
-/// Twice as deep as the main network's trie is.
+/// Six levels deeper than the main network's trie is.
 fn deposit_proof() -> DepositProof {
     let path = |nodes| vec![TrieNode(vec![255; 532]); nodes];
     DepositProof {
@@ -270,7 +270,8 @@ fn deposit_proof() -> DepositProof {
             amount: u128::MAX,
         },
         slot: u64::MAX,
-        account: path(18),
+        header: quorate_ethereum::BlockHeader(vec![255; 1_024]),
+        account: path(16),
         storage: path(10),
     }
 }
@@ -362,7 +363,7 @@ fn instrument() -> Instrument {
 fn ethereum() -> Ethereum {
     let mut mock = ETHEREUM.clone();
     let mut known = Ethereum::from(&mock.genesis());
-    for _ in 0..STATES_MAX {
+    for _ in 0..BLOCKS_MAX {
         let update = mock.update();
         known.client.advance(&known.forks, &update).unwrap();
     }

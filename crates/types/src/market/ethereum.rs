@@ -77,6 +77,8 @@ pub enum EthereumLayout {
     Deneb,
     /// From Electra on: so have states. Fulu left them as they are.
     Electra,
+    /// From Gloas on: both are trees of another shape, and a block has only the hash of what was executed before it.
+    Gloas,
 }
 
 impl EthereumPreset {
@@ -177,4 +179,4 @@ macro_rules! numbered {
     };
 }
 numbered!(EthereumPreset, "preset of Ethereum" { 1 Mainnet, 2 Minimal });
-numbered!(EthereumLayout, "layout of Ethereum" { 1 Capella, 2 Deneb, 3 Electra });
+numbered!(EthereumLayout, "layout of Ethereum" { 1 Capella, 2 Deneb, 3 Electra, 4 Gloas });

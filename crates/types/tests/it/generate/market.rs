@@ -94,11 +94,11 @@ impl Generate for EthereumGenesis {
 
 impl Generate for EthereumFork {
     fn generate(source: &mut Source) -> Self {
-        use EthereumLayout::{Capella, Deneb, Electra};
+        use EthereumLayout::{Capella, Deneb, Electra, Gloas};
         Self {
             epoch: Generate::generate(source),
             version: source.bytes(),
-            layout: [Capella, Deneb, Electra][usize::try_from(source.below(3)).unwrap()],
+            layout: [Capella, Deneb, Electra, Gloas][usize::try_from(source.below(4)).unwrap()],
         }
     }
 }
