@@ -102,6 +102,8 @@ test("new heights are verified as they come", async () => {
   assert.match(answer.headers()["content-security-policy"], /^default-src 'none'; script-src 'self';/);
   await page.locator("#heights .verified").nth(2).waitFor();
   assert.equal(await page.locator("#heights .refused").count(), 0);
+  // A chain by itself.
+  assert.doesNotMatch(await page.locator("body").innerText(), /shard|void/);
 });
 
 test("accounts, transactions and heights are found and verified", async () => {
@@ -122,7 +124,7 @@ test("accounts, transactions and heights are found and verified", async () => {
   const old = await find("1");
   assert.equal(old.verdict, "verified", old.text);
   assert.match(old.text, /Height 1 is final/);
-  assert.doesNotMatch(old.text, /1970-/);
+  assert.doesNotMatch(old.text, /1970-|void/);
   const nobody = await find("00".repeat(32));
   assert.match(nobody.text, /no such account/);
   // The two questions about an id: the first one's answer is that there is no such transaction.
@@ -168,10 +170,12 @@ test("what a lying validator answers is refused", async () => {
 const { files } = JSON.parse(await readFile(new URL("../../docs/vectors/light.json", import.meta.url), "utf8"));
 const vector = (what) => files.find((file) => file.what === `${what} under a beacon's key`);
 const FINAL = vector("finality");
+const FIRST_TERM = files.find((file) => file.what === "finality under a committee's key");
 const NOBODY = vector("no account, where nothing stands");
 const ACCOUNT = vector("an account");
 const REFUSAL = vector("the receipt of a refusal");
 const PAYMENT = vector("the receipt of a payment");
+const OPERATION = vector("the receipt of an operation");
 
 const bodyOf = ({ file }) => ({ body: Buffer.from(file, "hex") });
 const unknown = () => ({ status: 404, body: "there is no such thing" });
@@ -232,10 +236,38 @@ test("validators must answer for the page's shard, and files may be of any", asy
     await among([having({ finality: FINAL })], network);
     assert.equal((await find(height)).verdict, verdict);
   }
-  await among([unknown], { shard: 0, accounts: false });
+  await among([unknown], { shard: 1, accounts: false });
   await page.setInputFiles("#file", { name: "a.proof", mimeType: "application/octet-stream", buffer: bodyOf(NOBODY).body });
-  assert.equal(await page.locator("#answer .verdict").textContent(), "verified");
-  assert.match(await page.locator("#answer").innerText(), /this says nothing/);
+  assert.equal(await page.locator("#answer .verdict").textContent(), `verified, of shard ${shard}`);
+  assert.equal(await page.locator("#answer .verified").count(), 0);
+  const text = await page.locator("#answer").innerText();
+  assert.match(text, new RegExp(`of shard ${shard}; this page is for shard 1`));
+  assert.match(text, /this says nothing/);
+  await shot("elsewhere");
+});
+
+test("the page names its shard", async () => {
+  const { shard } = FINAL.proved;
+  for (const [network, name] of [[{ shard }, `, shard ${shard}`], [{ pin: FIRST_TERM.pin }, `, shard ${shard}`], [{}, ""]]) {
+    await among([unknown], network);
+    assert.equal(await page.locator("h1").textContent(), `Quorate explorer${name}`);
+    assert.equal(await page.title(), `Quorate explorer${name}`);
+  }
+});
+
+test("a shard's heights can be void, whichever key is pinned", async () => {
+  for (const finality of [FINAL, FIRST_TERM]) {
+    await among([having({ finality })], { pin: finality.pin });
+    assert.match((await find(finality.proved.height)).text, /void until it is anchored/);
+    assert.match(await page.locator("#loss").innerText(), /void until it is anchored/);
+  }
+});
+
+test("a market's receipt tells free balance from collateral", async () => {
+  await among([having({ receipt: OPERATION })], { shard: OPERATION.proved.shard });
+  const { text } = await find(OPERATION.proved.transaction);
+  assert.match(text, /Balance\tAtoms\n\w+\t5\tfree\t-9\n\w+\t5\tcollateral\t9\n/);
+  await shot("operation");
 });
 
 test("an answer stands under no later question", async () => {
@@ -300,4 +332,10 @@ test("a validator's text is short, and marked as its word", async () => {
   await page.click("#search button");
   const text = await page.locator("#answer p").textContent();
   assert.match(text, /^A validator says, unverified: “[ -~]{1,200}…”$/);
+});
+
+test("what `quorate explore` may have said is not put into a validator's mouth", async () => {
+  await among([() => ({ status: 503, body: "tcp connect error" })]);
+  const state = await page.locator("#state", { hasText: "tcp connect error" }).textContent();
+  assert.match(state, /A validator or a server on the way to it says, unverified/);
 });

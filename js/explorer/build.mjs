@@ -2,10 +2,9 @@
 
 import { copyFile, mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
-const here = fileURLToPath(new URL(".", import.meta.url));
+const here = import.meta.dirname;
 const out = process.argv[2] ?? join(here, "../../crates/cli/explorer");
 await mkdir(out, { recursive: true });
 await build({

@@ -26,6 +26,11 @@ const TURN = 10;
 const ROWS = 12;
 /** So much of a validator's own text is shown. */
 const WORD_MAX = 200;
+/** The shard of a beacon's chain, and by default of one that stands alone: no loss makes its heights void. */
+const UNSHARDED = 0;
+/** A shard's first committee is pinned by its own key, which does not tell whether there is a beacon. */
+const LOSS = "Under a beacon, a loss of the shard can make a height void until it is anchored, and this page does not check that. "
+  + "Before you pay out, use quorate proof verify --anchor.";
 
 type Content = string | Node;
 
@@ -66,6 +71,8 @@ interface Verdict {
   ms: number;
   /** What the proof leaves open. */
   mind?: string;
+  /** The page's shard, if the proof is of another one. */
+  expected?: number;
 }
 
 /** A proof about something else is a good proof, and no answer. */
@@ -102,11 +109,12 @@ class Explorer {
       const { shard = proved.shard, accounts } = this.#network;
       const isOurs = proved.shard === shard;
       if (subject && !isOurs) throw new ProofError("wrong-shard", `of shard ${proved.shard}, this page is for ${shard}`);
-      if (proved.kind !== "no-account" || (isOurs && accounts)) return { proved, ms };
+      const verdict = { proved, ms, ...(isOurs ? {} : { expected: shard }) };
+      if (proved.kind !== "no-account" || (isOurs && accounts)) return verdict;
       if (isOurs && accounts === false) {
         throw new ProofError("state", "this chain keeps no payment accounts: that one is missing proves nothing");
       }
-      return { proved, ms, mind: "On the chain of a market or of the beacon this says nothing." };
+      return { ...verdict, mind: "On the chain of a market or of the beacon this says nothing." };
     } catch (error) {
       if (!(error instanceof ProofError)) throw error;
       return { error, ms: performance.now() - start };
@@ -201,11 +209,15 @@ function messageOf(error: unknown): string {
   if (!(error instanceof FetchError)) return error instanceof Error ? error.message : String(error);
   // Nothing in it may close the quotation or turn the line around.
   const word = error.message.slice(0, WORD_MAX).replace(/[^ -~]/g, " ");
-  return `A validator says, unverified: “${word}${error.message.length > WORD_MAX ? "…" : ""}”`;
+  // With such a status `quorate explore` and proxies say that they cannot reach one.
+  const who = error.status >= 500 ? "A validator or a server on the way to it" : "A validator";
+  return `${who} says, unverified: “${word}${error.message.length > WORD_MAX ? "…" : ""}”`;
 }
 
-function badge({ error, ms }: Verdict): HTMLElement {
-  const badge = error ? make("span", "verdict refused", `refused: ${error.code}`) : make("span", "verdict verified", "verified");
+function badge({ proved, error, ms, expected }: Verdict): HTMLElement {
+  const badge = error ? make("span", "verdict refused", `refused: ${error.code}`)
+    : expected === undefined ? make("span", "verdict verified", "verified")
+    : make("span", "verdict elsewhere", `verified, of shard ${proved?.shard}`);
   badge.title = error ? error.message : `in ${ms.toFixed(0)} ms`;
   return badge;
 }
@@ -257,13 +269,14 @@ function told(proved: Proved): [string, [string, Content][]] {
         const mind = "It may have been applied at another height: this does not deny it.";
         return [`A transaction that was refused at this height: ${proved.reason}`, [id, ["Mind", mind]]];
       }
-      const changes = proved.changes.map(({ account, asset, change }) => [link(account), String(asset), grouped(change)]);
+      const head = ["Account", "Asset", ...(proved.outcome === "market" ? ["Balance"] : []), "Atoms"];
+      const changes = proved.changes.map((of) =>
+        [link(of.account), String(of.asset), ...("bucket" in of ? [String(of.bucket)] : []), grouped(of.change)]);
       const events = proved.outcome === "market" && proved.events.length
         ? [["Events", proved.events.map(named).join(", ")] as [string, Content]] : [];
       const mind = "If it submitted an atomic transaction, that may abort all the same. If it paid to another shard, "
         + "this proves that the money left, not that it arrived.";
-      return ["A transaction that was applied",
-        [id, ["Changes", table(["Account", "Asset", "Atoms"], changes)], ...events, ["Mind", mind]]];
+      return ["A transaction that was applied", [id, ["Changes", table(head, changes)], ...events, ["Mind", mind]]];
     }
     case "entry":
       return ["An entry of a market", [["Key", make("code", "", proved.key)], ["Value", make("code", "", proved.value)]]];
@@ -276,10 +289,14 @@ function card(verdict: Verdict): Content[] {
   if (!proved) return [titled("Not proved"), make("p", "", error?.message ?? "")];
   const [title, facts] = told(proved);
   if (verdict.mind) facts.push(["Mind", verdict.mind]);
+  if (proved.shard !== UNSHARDED) facts.push(["Losses", LOSS]);
+  const elsewhere = verdict.expected === undefined ? []
+    : [make("p", "warning", `This file is of shard ${proved.shard}; this page is for shard ${verdict.expected}.`)];
   const height = proved.newest === proved.height ? `${proved.height}` : `${proved.height}, under the signature of ${proved.newest}`;
   const all: [string, Content][] = [...facts, ["Height", height], ["Time", timeOf(proved.time, " UTC")],
     ["Shard, epoch", `${proved.shard}, ${proved.epoch}`], ["Header", make("code", "", proved.hash)]];
-  return [titled(title), make("dl", "", ...all.flatMap(([name, value]) => [make("dt", "", name), make("dd", "", value)]))];
+  const list = make("dl", "", ...all.flatMap(([name, value]) => [make("dt", "", name), make("dd", "", value)]));
+  return [titled(title), ...elsewhere, list];
 }
 
 async function start(): Promise<void> {
@@ -290,6 +307,12 @@ async function start(): Promise<void> {
   const whose = "network" in network.pin ? `the beacon of network ${network.pin.network}` : `chain ${network.pin.chain}`;
   at("trust").replaceChildren("Checks everything itself, with the key ", make("code", "", `${network.pin.groupKey.slice(0, 16)}…`),
     ` of ${whose.slice(0, -48)}…`);
+  const shard = network.shard ?? ("shard" in network.pin ? network.pin.shard : undefined);
+  if (shard !== UNSHARDED) at("loss").textContent = LOSS;
+  if (shard !== UNSHARDED && shard !== undefined) {
+    at("name").append(`, shard ${shard}`);
+    document.title += `, shard ${shard}`;
+  }
 
   const query = at("query") as HTMLInputElement;
   const fromAddress = () => {

@@ -116,6 +116,15 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
     let genesis = genesis_file::read(&args.genesis).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
     let shard = ShardId(client.info().await?.shard.unwrap_or_default());
+    // The beacon's genesis is no shard's more than another's, and the page says which one it shows.
+    if shard != genesis.shard && genesis.beacon.is_none() {
+        let error = anyhow!(
+            "{endpoint} answers for shard {shard}, and {} is for shard {}: give the genesis file and an endpoint of the same one",
+            args.genesis.display(),
+            genesis.shard
+        );
+        return Err(Failure::new(Kind::Unverified, error));
+    }
     let pin = if args.beacon.is_some() {
         let error = || anyhow!("the genesis file names no beacon: leave --beacon out");
         Some(Pin::of(&genesis))

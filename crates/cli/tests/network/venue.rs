@@ -44,6 +44,12 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     let [unheard] = certificates(&market.path(""), &market.public(0), [1 << 40]).await;
     let explorer = Explorer::start(&market);
     assert!(explorer.network().contains(r#""pin":{"chain""#));
+    let (endpoint, other) = (market.public(0), net.join("shard-0/genesis.json"));
+    let other = other.to_str().unwrap();
+    let mixed = finished(&["explore", "--endpoint", &endpoint, "--genesis", other]);
+    let error = String::from_utf8_lossy(&mixed.stderr);
+    assert_eq!(mixed.status.code(), Some(5), "{error}");
+    assert!(error.contains("answers for shard 1"), "{error}");
     let output = devnet.wait_with_output().unwrap();
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{:?}: {error}", output.status);
