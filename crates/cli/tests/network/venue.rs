@@ -44,12 +44,6 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     let [unheard] = certificates(&market.path(""), &market.public(0), [1 << 40]).await;
     let explorer = Explorer::start(&market);
     assert!(explorer.network().contains(r#""pin":{"chain""#));
-    let (endpoint, other) = (market.public(0), net.join("shard-0/genesis.json"));
-    let other = other.to_str().unwrap();
-    let mixed = finished(&["explore", "--endpoint", &endpoint, "--genesis", other]);
-    let error = String::from_utf8_lossy(&mixed.stderr);
-    assert_eq!(mixed.status.code(), Some(5), "{error}");
-    assert!(error.contains("answers for shard 1"), "{error}");
     let output = devnet.wait_with_output().unwrap();
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{:?}: {error}", output.status);
@@ -74,6 +68,7 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     pinned.after_a_loss(&beacon, &unheard).await;
     // The committee has another key by now.
     assert!(explorer.network().contains(r#""pin":{"network""#));
+    Explorer::refuses_another_shard_s_genesis(&market);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -167,6 +162,15 @@ impl Explorer {
         let told = lines.next().unwrap().unwrap();
         let address = told.split('/').nth(2).unwrap().to_owned();
         Self { child, address }
+    }
+
+    fn refuses_another_shard_s_genesis(committee: &Committee) {
+        let (endpoint, other) = (committee.public(0), Committee::lay_out());
+        let genesis = other.path("genesis.json").display().to_string();
+        let mixed = finished(&["explore", "--endpoint", &endpoint, "--genesis", &genesis]);
+        let error = String::from_utf8_lossy(&mixed.stderr);
+        assert_eq!(mixed.status.code(), Some(5), "{error}");
+        assert!(error.contains("answers for shard 1"), "{error}");
     }
 
     /// What a page is told when it is loaded.
