@@ -205,7 +205,7 @@ mod tests {
                 source: io::ErrorKind::StorageFull.into(),
             })
         });
-        assert!(matches!(written, Err(WriteError::Io { .. })));
+        std::assert_matches!(written, Err(WriteError::Io { .. }));
         assert_eq!(std::fs::read(&path).unwrap(), b"old");
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
     }

@@ -154,7 +154,7 @@ fn what_is_no_value_is_refused_with_its_field() {
     message.canonical = message.canonical.slice(..303);
     let error = Header::try_from(&message).unwrap_err();
     assert_eq!(error.field(), "header.canonical");
-    assert!(matches!(error, ConvertError::Codec { .. }));
+    std::assert_matches!(error, ConvertError::Codec { .. });
     let far = v1::BlockRef {
         round: 1,
         author: Some(128),

@@ -461,10 +461,7 @@ mod tests {
         );
         short.append(&leaf(75));
         assert_eq!(short.root(), slow_root(76));
-        assert!(matches!(
-            short.drop_before(77),
-            Err(MmrError::Bounds { .. })
-        ));
+        std::assert_matches!(short.drop_before(77), Err(MmrError::Bounds { .. }));
         short.drop_before(3).unwrap();
         assert_eq!(short.base(), 75);
     }

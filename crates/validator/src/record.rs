@@ -288,30 +288,27 @@ mod tests {
             Logged::decode(vote.kind(), vote.payload()),
             Ok(Logged::Vote { height: Height(9), header_hash }) if header_hash == HeaderHash([6; 32])
         ));
-        assert!(matches!(
+        std::assert_matches!(
             Logged::decode(77, coin.payload()),
             Err(LoggedError::Kind { kind: 77 })
-        ));
+        );
         let past = Record::ProposedPast { round: Round(11) };
-        assert!(matches!(
+        std::assert_matches!(
             Logged::decode(past.kind(), past.payload()),
             Ok(Logged::ProposedPast { round: Round(11) })
-        ));
-        assert!(matches!(
+        );
+        std::assert_matches!(
             Logged::decode(Record::Lost.kind(), Record::Lost.payload()),
             Ok(Logged::Lost)
-        ));
+        );
         let doubtful = Record::Doubtful { round: Round(12) };
-        assert!(matches!(
+        std::assert_matches!(
             Logged::decode(doubtful.kind(), doubtful.payload()),
             Ok(Logged::Doubtful { round: Round(12) })
-        ));
+        );
         for kind in [BLOCK, COIN, VOTE, LOST, PROPOSED_PAST, DOUBTFUL, CERTIFIED] {
             let short = Logged::decode(kind, Bytes::from_static(&[1, 0, 3]));
-            assert!(
-                matches!(short, Err(LoggedError::Codec { .. })),
-                "kind {kind}"
-            );
+            std::assert_matches!(short, Err(LoggedError::Codec { .. }), "kind {kind}");
         }
         let mut long = vote.payload().to_vec();
         long.push(0);

@@ -588,10 +588,7 @@ fn the_first_proposal_waits_for_greetings() {
     }
     let from = ValidatorIndex(3);
     validator.step(Timestamp(1), Input::Greeting { from, greeting }, &mut out);
-    assert!(
-        matches!(out[..], [Effect::Compute(Job::Propose { .. })]),
-        "{out:?}"
-    );
+    std::assert_matches!(out[..], [Effect::Compute(Job::Propose { .. })], "{out:?}");
     drop(keys);
 }
 
@@ -654,13 +651,13 @@ fn a_vote_that_the_ledger_does_not_repeat_stops_the_validator() {
     validator.recover(Timestamp(0), vote, &mut out);
     let header = net.members[0].certificates[&Height(1)].header.clone();
     validator.step(Timestamp(0), Input::Executed(header), &mut out);
-    assert!(matches!(
+    std::assert_matches!(
         out[..],
         [Effect::Diverged {
             height: Height(1),
             ..
         }]
-    ));
+    );
 }
 
 #[test]
@@ -673,13 +670,13 @@ fn keys_of_nobody_and_of_somebody_else_are_refused() {
     let mut shares = dealt.secrets.into_iter();
     let stranger = IdentitySecret::generate(&mut rng);
     let refused = BlsCryptography::new(committee.clone(), stranger, shares.next().unwrap()).err();
-    assert!(matches!(refused, Some(KeyError::NotMember)));
+    std::assert_matches!(refused, Some(KeyError::NotMember));
     let first = identities.into_iter().next().unwrap();
     let refused = BlsCryptography::new(committee, first, shares.next().unwrap()).err();
-    assert!(matches!(
+    std::assert_matches!(
         refused,
         Some(KeyError::ForeignShare {
             index: ValidatorIndex(0)
         })
-    ));
+    );
 }

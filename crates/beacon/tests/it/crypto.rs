@@ -185,7 +185,7 @@ fn a_turn_with_real_keys_ends_in_a_proof_for_a_light_client() {
         ..
     } = world();
     let frozen = beacon.advance(Height(2)).unwrap();
-    assert!(matches!(frozen.effects[..], [Effect::AwaitSeed { .. }]));
+    std::assert_matches!(frozen.effects[..], [Effect::AwaitSeed { .. }]);
     let _ = beacon.advance(Height(3)).unwrap();
     let height = Height(3);
     let seed = |keys| Operation::Seed(Box::new(certify(keys, ShardId::BEACON, 2, &|_| {})));

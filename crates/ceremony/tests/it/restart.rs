@@ -87,10 +87,7 @@ async fn files_that_a_crash_left_out_are_written_at_the_next_start() {
     .unwrap();
     let mut node = world.start(0).await;
     let refused = timeout(HANG, node.wait()).await.unwrap();
-    assert!(
-        matches!(refused, Err(CeremonyError::OtherShare { .. })),
-        "{refused:?}"
-    );
+    std::assert_matches!(refused, Err(CeremonyError::OtherShare { .. }));
     node.stop().await.unwrap();
 }
 
@@ -101,28 +98,22 @@ async fn directories_are_for_one_process_and_one_ceremony() {
     let mut twice = world.config(0);
     twice.listen = "127.0.0.1:0".parse().unwrap();
     let refused = world.start_with(twice, 0).await.err().unwrap();
-    assert!(matches!(refused, CeremonyError::InUse { .. }), "{refused}");
+    std::assert_matches!(refused, CeremonyError::InUse { .. });
     let refused = world.start_with(world.config(0), 0).await.err().unwrap();
-    assert!(matches!(refused, CeremonyError::Listen { .. }), "{refused}");
+    std::assert_matches!(refused, CeremonyError::Listen { .. });
     node.stop().await.unwrap();
 
     let mut other = world.config(0);
     other.ceremony = world.other_ceremony();
     let refused = world.start_with(other, 0).await.err().unwrap();
-    assert!(
-        matches!(refused, CeremonyError::OtherCeremony { .. }),
-        "{refused}"
-    );
+    std::assert_matches!(refused, CeremonyError::OtherCeremony { .. });
     let refused = world.start_with(world.config(0), 7).await.err().unwrap();
-    assert!(matches!(refused, CeremonyError::Secrets(_)), "{refused}");
+    std::assert_matches!(refused, CeremonyError::Secrets(_));
     let mut stopped = world.config(0);
     stopped.until = Until::Stopped;
     stopped
         .peers
         .insert(super::world::member(4), "localhost:1".to_owned());
     let refused = world.start_with(stopped, 0).await.err().unwrap();
-    assert!(
-        matches!(refused, CeremonyError::UnknownPeer(_)),
-        "{refused}"
-    );
+    std::assert_matches!(refused, CeremonyError::UnknownPeer(_));
 }

@@ -176,11 +176,11 @@ fn other_committees_and_bad_keys_are_refused() {
     let error = |block| verifier.verify(block).expect_err("is wrong");
 
     let shard = keys(1, 0).block(2, 1, &parents, share);
-    assert!(matches!(error(shard), BlockError::Shard { .. }));
+    std::assert_matches!(error(shard), BlockError::Shard { .. });
     let epoch = keys(0, 1).block(2, 1, &parents, share);
-    assert!(matches!(error(epoch), BlockError::Epoch { .. }));
+    std::assert_matches!(error(epoch), BlockError::Epoch { .. });
     let stranger = ours.block(4, 1, &parents, share);
-    assert!(matches!(error(stranger), BlockError::UnknownAuthor { .. }));
+    std::assert_matches!(error(stranger), BlockError::UnknownAuthor { .. });
     assert_eq!(
         error(ours.block(2, 0, &[], share)),
         BlockError::GenesisRound

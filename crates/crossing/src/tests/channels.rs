@@ -127,7 +127,7 @@ fn acknowledgements_ride_back_and_what_is_acknowledged_is_dropped() {
     assert_eq!(one.deliver(&bundle), Err(DeliverError::Stale { next: 0 }));
     let sealed = one.seal();
     let dropped = one.crossing.bundle(&sealed, ShardId(2), 2, 1);
-    assert!(matches!(dropped, Err(ProveError::Messages(_))));
+    std::assert_matches!(dropped, Err(ProveError::Messages(_)));
     receipts(&mut one, 1);
     assert_eq!(carry(&mut one, &mut two).unwrap().applied, 1);
     assert_eq!(two.available(11), 17);
@@ -379,10 +379,7 @@ fn two_histories_under_one_shard_s_key_are_found() {
         let refused = two.deliver(&bundle);
         match start {
             4 => assert_eq!(refused, Err(DeliverError::Gap { start: 4, next: 3 })),
-            _ => assert!(
-                matches!(refused, Err(DeliverError::Forked { at: 3, .. })),
-                "{refused:?}"
-            ),
+            _ => std::assert_matches!(refused, Err(DeliverError::Forked { at: 3, .. })),
         }
         assert_eq!(two.crossing, before.crossing);
     }
@@ -449,7 +446,7 @@ fn what_a_shard_certified_and_nobody_can_read_is_consumed_with_an_alarm() {
         assert_eq!(two.crossing.next_sequence(ShardId(1)), sequence + 1);
     }
     let alarms = two.alarms();
-    assert!(matches!(alarms[0], Alarm::Unreadable { sequence: 1, .. }));
+    std::assert_matches!(alarms[0], Alarm::Unreadable { sequence: 1, .. });
     let misplaced = Alarm::Misplaced {
         source: ShardId(1),
         sequence: 2,

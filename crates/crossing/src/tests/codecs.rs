@@ -232,14 +232,11 @@ fn other_spellings_are_refused() {
     );
     let mut bytes = bundle().head.to_bytes();
     bytes[0] = 0;
-    assert!(matches!(
+    std::assert_matches!(
         ChannelHead::from_bytes(&bytes),
         Err(CodecError::Variant { .. })
-    ));
-    assert!(matches!(
-        Supply::from_bytes(&[1]),
-        Err(CodecError::Variant { .. })
-    ));
+    );
+    std::assert_matches!(Supply::from_bytes(&[1]), Err(CodecError::Variant { .. }));
 }
 
 #[test]

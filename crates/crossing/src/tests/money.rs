@@ -151,10 +151,7 @@ fn an_anchor_that_is_none_or_of_another_history_frees_nothing() {
     );
     let other = anchor(&mut twin, &two);
     let refused = take(&mut two, &other);
-    assert!(
-        matches!(refused, Err(DeliverError::Forked { at: 1, .. })),
-        "{refused:?}"
-    );
+    std::assert_matches!(refused, Err(DeliverError::Forked { at: 1, .. }));
     let roots = Verified::certified(sealed.roots(Finality::Anchored));
     let mut forged = anchor_of.clone();
     forged.head.consumed = 9;
@@ -163,7 +160,7 @@ fn an_anchor_that_is_none_or_of_another_history_frees_nothing() {
     forged.prefix.path[0] = Hash32::ZERO;
     let forged = forged.open(&roots).unwrap();
     let refused = take(&mut two, &(roots, forged));
-    assert!(matches!(refused, Err(DeliverError::Forked { .. })));
+    std::assert_matches!(refused, Err(DeliverError::Forked { .. }));
     assert_eq!(waiting(&two), 20);
 }
 
@@ -313,15 +310,12 @@ fn counters_that_wrap_hide_no_money_that_was_made() {
     };
     for is_named in [false, true] {
         let less_than_nothing = verdict(&|flow| flow.sent = MADE.wrapping_neg(), is_named);
-        assert!(
-            matches!(
-                less_than_nothing,
-                Err(AuditError::Cut {
-                    from: ShardId(1),
-                    ..
-                })
-            ),
-            "{less_than_nothing:?}"
+        std::assert_matches!(
+            less_than_nothing,
+            Err(AuditError::Cut {
+                from: ShardId(1),
+                ..
+            })
         );
         // Almost half of all numbers is under way in either direction.
         let both_ways = |flow: &mut Flow| {
@@ -340,10 +334,7 @@ fn an_older_line_of_the_sender_is_no_cut_and_a_newer_one_is() {
     let old = one.supply();
     one.transfer(1, (2, 11), 5).unwrap();
     carry(&mut one, &mut two).unwrap();
-    assert!(matches!(
-        audit(&[old, two.supply()]),
-        Err(AuditError::Cut { .. })
-    ));
+    std::assert_matches!(audit(&[old, two.supply()]), Err(AuditError::Cut { .. }));
     audit(&[one.supply(), two.supply()]).unwrap();
 }
 
@@ -360,10 +351,7 @@ fn a_decision_that_the_voter_has_not_heard_is_covered_by_its_hold() {
     assert_eq!((flow.sent, flow.held_for), (0, 10));
     let global = audit(&[one.supply(), two.supply()]).unwrap();
     assert_eq!(global.assets[&GOLD].in_flight, -10);
-    assert!(matches!(
-        audit(&[one.supply(), before]),
-        Err(AuditError::Cut { .. })
-    ));
+    std::assert_matches!(audit(&[one.supply(), before]), Err(AuditError::Cut { .. }));
     carry(&mut one, &mut two).unwrap();
     let global = audit(&[one.supply(), two.supply()]).unwrap();
     assert_eq!(global.assets[&GOLD].in_flight, 0);

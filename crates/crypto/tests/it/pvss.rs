@@ -537,10 +537,7 @@ fn a_dealing_is_for_its_context_recipients_and_parameters() {
     keys[3] = EncryptionSecret::generate(&mut rng(3)).public();
     assert_eq!(verdict(&[3, 2], 9, &keys), Some(DealingError::Proof));
     let refused = verdict(&[3], 9, &setup.keys);
-    assert!(
-        matches!(refused, Some(DealingError::Length { .. })),
-        "{refused:?}"
-    );
+    std::assert_matches!(refused, Some(DealingError::Length { .. }));
     let arguments = DealingError::Arguments {
         members: 4,
         lanes: 2,

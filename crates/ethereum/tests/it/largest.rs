@@ -100,17 +100,14 @@ fn what_is_cut_off_or_too_long_is_not_read() {
     let bytes = update(3).to_bytes();
     for end in (0..bytes.len()).step_by(7) {
         let error = Update::from_bytes(&bytes[..end]).unwrap_err();
-        assert!(
-            matches!(error, CodecError::Truncated { .. }),
-            "{end}: {error}"
-        );
+        std::assert_matches!(error, CodecError::Truncated { .. }, "{end}: {error}");
     }
     let too_many = Update::from_bytes(&update(ABSENT_MAX + 1).to_bytes());
-    assert!(matches!(too_many, Err(CodecError::TooMany { .. })));
+    std::assert_matches!(too_many, Err(CodecError::TooMany { .. }));
     let too_long = DepositProof::from_bytes(&proof(TRIE_NODE_BYTES_MAX + 1).to_bytes());
-    assert!(matches!(too_long, Err(CodecError::TooMany { .. })));
+    std::assert_matches!(too_long, Err(CodecError::TooMany { .. }));
     let mut twice = update(2);
     twice.committee.absent[1].index = 0;
     let error = Update::from_bytes(&twice.to_bytes());
-    assert!(matches!(error, Err(CodecError::NotCanonical { .. })));
+    std::assert_matches!(error, Err(CodecError::NotCanonical { .. }));
 }

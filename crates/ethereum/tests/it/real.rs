@@ -190,10 +190,7 @@ fn a_word_of_the_deposit_contract_is_proved_and_no_other() {
 
     place.0[31] = 2;
     let other = stored_word(&root, &place, &words);
-    assert!(
-        matches!(other, Err(TrieError::Absent | TrieError::Broken)),
-        "{other:?}"
-    );
+    std::assert_matches!(other, Err(TrieError::Absent | TrieError::Broken));
     let cut = storage_root(&state, &contract, &account[..account.len() - 1]);
     assert_eq!(cut, Err(TrieError::Length));
     assert_eq!(

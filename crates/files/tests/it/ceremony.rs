@@ -87,10 +87,7 @@ fn files_come_back_as_they_were() {
     let read = read_enrolment(&path).unwrap();
     assert_eq!(read, one);
     read.verify().unwrap();
-    assert!(matches!(
-        write_enrolment(&one, &path),
-        Err(WriteError::Exists { .. })
-    ));
+    std::assert_matches!(write_enrolment(&one, &path), Err(WriteError::Exists { .. }));
 
     let path = directory.path().join("ceremony.json");
     let genesis = definition(Purpose::Genesis);
@@ -124,10 +121,7 @@ fn changed_definitions_are_noticed_and_other_text_is_refused() {
         ("\"quorum\": 3", "\"quorum\": 4"),
     ] {
         let refusal = refusal(from, to);
-        assert!(
-            matches!(refusal, CeremonyFileError::CeremonyId { .. }),
-            "{refusal}"
-        );
+        std::assert_matches!(refusal, CeremonyFileError::CeremonyId { .. });
     }
     for (from, to) in [
         ("\"quorum\": 3", "\"quorum\": 3, \"more\": 1"),
@@ -137,23 +131,20 @@ fn changed_definitions_are_noticed_and_other_text_is_refused() {
         ("\"name\": \"member 1\",", ""),
     ] {
         let refusal = refusal(from, to);
-        assert!(
-            matches!(refusal, CeremonyFileError::Json { .. }),
-            "{to}: {refusal}"
-        );
+        std::assert_matches!(refusal, CeremonyFileError::Json { .. }, "{to}: {refusal}");
     }
     let newer = refusal("\"version\": 2", "\"version\": 3");
-    assert!(matches!(newer, CeremonyFileError::Version { found: 3, .. }));
+    std::assert_matches!(newer, CeremonyFileError::Version { found: 3, .. });
     let older = refusal("\"version\": 2", "\"version\": 1");
-    assert!(matches!(older, CeremonyFileError::CeremonyId { .. }));
+    std::assert_matches!(older, CeremonyFileError::CeremonyId { .. });
     let cut = parse_definition(&text.as_bytes()[..text.len() / 2], path).unwrap_err();
-    assert!(matches!(cut, CeremonyFileError::Truncated { .. }));
+    std::assert_matches!(cut, CeremonyFileError::Truncated { .. });
     let mixed = parse_enrolment(text.as_bytes(), path).unwrap_err();
-    assert!(matches!(mixed, CeremonyFileError::Json { .. }));
+    std::assert_matches!(mixed, CeremonyFileError::Json { .. });
     let enrolled = enrolment_text(&enrolment(1));
     assert!(enrolled.ends_with("}\n"));
     let missing = read_definition(Path::new("missing/ceremony.json")).unwrap_err();
-    assert!(matches!(missing, CeremonyFileError::Read { .. }));
+    std::assert_matches!(missing, CeremonyFileError::Read { .. });
 }
 
 #[test]

@@ -121,14 +121,14 @@ fn parse_errors_name_file_line_and_remedy() {
 #[test]
 fn values_that_cannot_work_are_refused() {
     let same = "[listen]\npublic = \"127.0.0.1:9\"\nmetrics = \"127.0.0.1:9\"\n";
-    assert!(matches!(
+    std::assert_matches!(
         parse(same),
         Err(ConfigError::SameAddress {
             first: "public",
             second: "metrics",
             ..
         })
-    ));
+    );
     for (text, expected) in [
         ("[limits]\npool_bytes = 10\n", "limits.pool_bytes"),
         (
@@ -152,14 +152,14 @@ fn values_that_cannot_work_are_refused() {
         );
     }
     let peer = format!("[[peers]]\nidentity = \"{KEY}\"\naddress = \"a:1\"\n");
-    assert!(matches!(
+    std::assert_matches!(
         parse(&peer.repeat(2)),
         Err(ConfigError::DuplicatePeer { .. })
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         Config::read(Path::new("/nonexistent/validator.toml")),
         Err(ConfigError::Read { .. })
-    ));
+    );
 }
 
 #[test]
@@ -171,13 +171,13 @@ fn other_shards_are_named_once_with_endpoints_that_can_be_asked() {
     assert_eq!(parse(&config.to_toml()).unwrap().shards, config.shards);
     let commented = config.to_commented_toml("a test", &[]);
     assert_eq!(parse(&commented).unwrap().shards, config.shards);
-    assert!(matches!(
+    std::assert_matches!(
         parse(&good.repeat(2)),
         Err(ConfigError::DuplicateShard { shard: 2, .. })
-    ));
+    );
     for wrong in ["", "\"http://b\"", "\"b:7100\"", "\"unix:b.sock\""] {
         let refused = parse(&entry(wrong));
-        assert!(matches!(refused, Err(ConfigError::Parse { .. })), "{wrong}");
+        std::assert_matches!(refused, Err(ConfigError::Parse { .. }), "{wrong}");
     }
 }
 

@@ -68,7 +68,7 @@ fn a_file_comes_back_as_it_was() {
         genesis_file::write_new(&genesis, &path).unwrap();
         assert_eq!(genesis_file::read(&path).unwrap(), genesis);
         let again = genesis_file::write_new(&genesis, &path);
-        assert!(matches!(again, Err(WriteError::Exists { .. })));
+        std::assert_matches!(again, Err(WriteError::Exists { .. }));
     }
 }
 
@@ -78,30 +78,27 @@ fn a_changed_file_is_noticed() {
         &((1u128 << 126) + 1).to_string(),
         &((1u128 << 126) + 2).to_string(),
     );
-    assert!(matches!(
-        parse(&richer),
-        Err(GenesisFileError::ChainId { .. })
-    ));
+    std::assert_matches!(parse(&richer), Err(GenesisFileError::ChainId { .. }));
 }
 
 #[test]
 fn content_must_obey_the_rules() {
     let quorum = parse(&changed("\"quorum\": 3", "\"quorum\": 2"));
-    assert!(matches!(
+    std::assert_matches!(
         quorum,
         Err(GenesisFileError::Content {
             source: GenesisError::Committee(CommitteeError::Quorum { quorum: 2, .. }),
             ..
         })
-    ));
+    );
     let asset = parse(&changed("\"fee_asset\": 1", "\"fee_asset\": 2"));
-    assert!(matches!(
+    std::assert_matches!(
         asset,
         Err(GenesisFileError::Content {
             source: GenesisError::UnknownAsset { .. },
             ..
         })
-    ));
+    );
 }
 
 #[test]
@@ -146,10 +143,7 @@ fn other_text_is_refused_with_line_and_column() {
         "\"version\": 1",
         "\"version\": 2, \"unheard\": true",
     ));
-    assert!(matches!(
-        newer,
-        Err(GenesisFileError::Version { found: 2, .. })
-    ));
+    std::assert_matches!(newer, Err(GenesisFileError::Version { found: 2, .. }));
 }
 
 #[test]

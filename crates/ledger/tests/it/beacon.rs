@@ -476,15 +476,12 @@ fn a_pool_takes_what_the_next_height_would() {
     let mut forged = joins.clone();
     *forged.last_mut().unwrap() ^= 1;
     let refused = admission.admit(&forged);
-    assert!(
-        matches!(
-            refused,
-            Err(BeaconRefusal::Rejected {
-                code: RejectCode::BadSignature,
-                error: Some(_)
-            })
-        ),
-        "{refused:?}"
+    std::assert_matches!(
+        refused,
+        Err(BeaconRefusal::Rejected {
+            code: RejectCode::BadSignature,
+            error: Some(_)
+        })
     );
     let unserved = Operation::Retire { shard: SHARDS[0] }.to_bytes();
     let code = RejectCode::NotServed;
@@ -496,7 +493,7 @@ fn a_pool_takes_what_the_next_height_would() {
     admission.settle(world.last.as_ref().unwrap());
     assert!(!admission.is_pending(&id));
     let refused = admission.admit(&joins);
-    assert!(matches!(refused, Err(BeaconRefusal::Rejected { .. })));
+    std::assert_matches!(refused, Err(BeaconRefusal::Rejected { .. }));
 
     // Clients leave a place for the seed.
     assert_eq!(world.run(&[]), []);

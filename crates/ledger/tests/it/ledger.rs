@@ -78,10 +78,7 @@ fn genesis_has_what_it_allocates() {
     assert_eq!(head.receipts_root, merkle_root::<&[u8]>([]));
 
     genesis.quorum = 0;
-    assert!(matches!(
-        Ledger::genesis(&genesis),
-        Err(LedgerError::Genesis(_))
-    ));
+    std::assert_matches!(Ledger::genesis(&genesis), Err(LedgerError::Genesis(_)));
 }
 
 #[test]
@@ -285,8 +282,9 @@ fn tampered_state_is_refused() {
         let mut entries = good.clone();
         entries.remove(key);
         let refused = restore(entries.into_iter().collect()).unwrap_err();
-        assert!(
-            matches!(refused, LedgerError::StateRoot { .. }),
+        std::assert_matches!(
+            refused,
+            LedgerError::StateRoot { .. },
             "an old value of {key:?}"
         );
     }
@@ -295,7 +293,7 @@ fn tampered_state_is_refused() {
     account.free.insert(GOLD, 5_000);
     richer.insert(alice_key, account.to_bytes());
     let refused = restore(richer.into_iter().collect()).unwrap_err();
-    assert!(matches!(refused, LedgerError::StateRoot { .. }));
+    std::assert_matches!(refused, LedgerError::StateRoot { .. });
 
     let mut twice: Vec<_> = good.clone().into_iter().collect();
     twice.push((alice_key, good[&alice_key].clone()));

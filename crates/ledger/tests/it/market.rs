@@ -362,7 +362,7 @@ fn a_genesis_without_a_sound_market_is_refused() {
     );
     // What only the market can judge.
     let grid = refused(|genesis| genesis.market.as_mut().unwrap().feeds[0].grid_step = 0);
-    assert!(matches!(grid, LedgerError::Market(_)), "{grid:?}");
+    std::assert_matches!(grid, LedgerError::Market(_));
     assert_eq!(Genesis::from_bytes(&sound.to_bytes()), Ok(sound));
 }
 

@@ -226,10 +226,7 @@ fn settle(one: &mut Shard, two: &mut Shard) {
             let next = to.ledger.snapshot();
             let next = next.sealed().unwrap().consumed(from.genesis.shard);
             let code = to.run(&[from.delivery_to(to, next)])[0];
-            assert!(
-                matches!(code, None | Some(RejectCode::BundleStale)),
-                "{code:?}"
-            );
+            std::assert_matches!(code, None | Some(RejectCode::BundleStale));
             is_quiet &= code.is_some();
         }
         if is_quiet {

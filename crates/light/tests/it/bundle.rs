@@ -109,10 +109,7 @@ fn a_bundle_that_is_shorter_or_longer_is_refused() {
     };
     for length in 0..good.len() {
         let error = refused(&good[..length]);
-        assert!(
-            matches!(error, CodecError::Truncated { .. }),
-            "{length} bytes"
-        );
+        std::assert_matches!(error, CodecError::Truncated { .. }, "{length} bytes");
     }
     let longer = [&good[..], &[0]].concat();
     assert_eq!(refused(&longer), CodecError::Trailing { extra: 1 });

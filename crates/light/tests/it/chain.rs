@@ -83,13 +83,13 @@ fn a_chain_with_any_byte_changed_is_refused() {
         }
         let mut short = below.clone();
         short[0].truncate(at);
-        assert!(matches!(
+        std::assert_matches!(
             verified.verify_ancestor(&short),
             Err(LightError::Malformed {
                 input: Input::Header(0),
                 source: CodecError::Truncated { .. }
             })
-        ));
+        );
     }
 }
 
@@ -100,10 +100,10 @@ fn a_chain_that_leaves_its_chain_or_height_is_refused() {
         let (verified, below) = certified(&chained(3, 2, change));
         verified.verify_ancestor(&below).unwrap_err()
     };
-    assert!(matches!(
+    std::assert_matches!(
         walk(|header| header.chain = ChainId([9; 32])),
         LightError::WrongChain { .. }
-    ));
+    );
     assert_eq!(
         walk(|header| header.shard = ShardId(9)),
         LightError::WrongShard {

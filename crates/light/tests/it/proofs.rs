@@ -66,34 +66,34 @@ fn a_receipt_is_proved_and_no_other() {
             );
         }
         for length in 0..proof.len() {
-            assert!(matches!(
+            std::assert_matches!(
                 verified.verify_receipt(&bytes, &proof[..length]),
                 Err(LightError::Malformed {
                     input: Input::MerkleProof,
                     source: CodecError::Truncated { .. }
                 })
-            ));
+            );
         }
         for at in 0..bytes.len() {
             let mut bad = bytes.clone();
             bad[at] ^= 1;
-            assert!(matches!(
+            std::assert_matches!(
                 verified.verify_receipt(&bad, &proof),
                 Err(LightError::ReceiptNotIncluded
                     | LightError::Malformed {
                         input: Input::Receipt,
                         ..
                     })
-            ));
+            );
         }
         let longer = [&bytes[..], &[0]].concat();
-        assert!(matches!(
+        std::assert_matches!(
             verified.verify_receipt(&longer, &proof),
             Err(LightError::Malformed {
                 input: Input::Receipt,
                 source: CodecError::Trailing { extra: 1 }
             })
-        ));
+        );
     }
     let elsewhere = certified(|_| {});
     assert_eq!(
@@ -181,36 +181,36 @@ fn an_account_is_proved_with_its_balance_and_no_other() {
         Err(LightError::State(StateProofError::Value))
     );
     let other = AccountId::derive(&IdentityKey([3; 32]), 2);
-    assert!(matches!(
+    std::assert_matches!(
         verified.verify_account(&other, &bytes, &proof),
         Err(LightError::State(
             StateProofError::Root | StateProofError::Absent
         ))
-    ));
+    );
     assert_eq!(
         verified.verify_absent_account(&id, &proof),
         Err(LightError::State(StateProofError::Present))
     );
     for length in 0..bytes.len() {
-        assert!(matches!(
+        std::assert_matches!(
             verified.verify_account(&id, &bytes[..length], &proof),
             Err(LightError::Malformed {
                 input: Input::Account,
                 source: CodecError::Truncated { .. }
             })
-        ));
+        );
     }
     for at in 0..proof.len() {
         let mut bad = proof.clone();
         bad[at] ^= 1;
         assert!(verified.verify_account(&id, &bytes, &bad).is_err(), "{at}");
-        assert!(matches!(
+        std::assert_matches!(
             verified.verify_account(&id, &bytes, &proof[..at]),
             Err(LightError::Malformed {
                 input: Input::StateProof,
                 source: CodecError::Truncated { .. }
             })
-        ));
+        );
     }
     let stale = certified(|_| {});
     assert_eq!(
@@ -258,13 +258,13 @@ fn an_asset_is_proved_and_no_other() {
         verified.verify_asset(ASSET, &inflated.to_bytes(), &proof),
         Err(LightError::State(StateProofError::Value))
     );
-    assert!(matches!(
+    std::assert_matches!(
         verified.verify_asset(ASSET, &bytes[1..], &proof),
         Err(LightError::Malformed {
             input: Input::Asset,
             source: CodecError::Truncated { .. }
         })
-    ));
+    );
 }
 
 /// A ledger that kept one account under another's id would be refused.

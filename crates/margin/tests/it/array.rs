@@ -198,10 +198,10 @@ fn an_instrument_that_cannot_be_priced_spoils_no_other() {
 
     let limit = 1 << 47;
     let dear = self::market(limit - 1, 0);
-    assert!(matches!(
+    std::assert_matches!(
         risk_arrays(grid(), &dear, &contracts),
         Err(ArrayError::Grid(GridError::Node(_)))
-    ));
+    );
     let price = limit - 1;
     assert_eq!(
         mark(&dear, call(60_000, 7)),

@@ -200,7 +200,7 @@ mod tests {
         };
         let (began, wait) = (Instant::now(), Duration::from_secs(1));
         let next = inputs.next(wait).await.map(Arrival::into_parts);
-        assert!(matches!(next, Some((Input::Tick, _))));
+        std::assert_matches!(next, Some((Input::Tick, _)));
         assert_eq!(began.elapsed(), wait);
         drop(stopping);
         assert!(inputs.next(wait).await.is_none());

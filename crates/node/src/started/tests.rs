@@ -46,10 +46,7 @@ fn an_empty_directory_is_taken_once_and_then_only_if_it_is_known_to_be_lost() {
     check(&config, false).expect("a start that failed can be repeated");
     mark(&config, ada(&committee(0))).unwrap();
     let lost = check(&config, false);
-    assert!(
-        matches!(lost, Err(StartedError::DataLost { .. })),
-        "{lost:?}"
-    );
+    std::assert_matches!(lost, Err(StartedError::DataLost { .. }));
     check(&config, true).unwrap();
     let log = config.data_dir.join("log");
     std::fs::create_dir_all(&log).unwrap();

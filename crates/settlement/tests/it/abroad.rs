@@ -75,7 +75,7 @@ fn one_payment_that_is_posted_ends_a_margin_call() {
     let mut abroad = bench.market.abroad();
     assert_eq!(abroad.receive(id(MALLORY), QUOTE, amount), Ok(()));
     assert_eq!(abroad.finish().events, []);
-    assert!(matches!(bench.status(MALLORY), Status::Called { .. }));
+    std::assert_matches!(bench.status(MALLORY), Status::Called { .. });
 
     let mut abroad = bench.market.abroad();
     assert_eq!(abroad.receive(id(MALLORY), QUOTE, amount), Ok(()));

@@ -102,7 +102,7 @@ fn no_call_that_a_certified_credit_would_cure_and_no_delay_by_one_that_is_only_c
     }
     let call = claimed.call(MALLORY);
     claimed.done(&[], call);
-    assert!(matches!(claimed.status(MALLORY), Status::Called { .. }));
+    std::assert_matches!(claimed.status(MALLORY), Status::Called { .. });
     // Certified, it does: U counts it, while M does not.
     let _ = bench.learn(1, PeerOutcome::Prepared).unwrap();
     let standing = bench.market.standing(id(MALLORY)).unwrap();

@@ -79,7 +79,7 @@ fn entries_restore_the_market_and_damaged_ones_do_not() {
         let mut short = entries.clone();
         short[place].1.truncate(value.len() - 1);
         let error = Market::restore(facts, short).err();
-        assert!(matches!(error, Some(MarketError::Entry { .. })), "{key:?}");
+        std::assert_matches!(error, Some(MarketError::Entry { .. }), "{key:?}");
     }
 }
 
@@ -100,7 +100,7 @@ fn an_account_with_a_changed_balance_is_refused() {
         let mut changed = entries.clone();
         changed[place].1 = account.to_bytes();
         let error = Market::restore(facts, changed).err();
-        assert!(matches!(error, Some(MarketError::Broken(_))), "{error:?}");
+        std::assert_matches!(error, Some(MarketError::Broken(_)));
         refused += 1;
     }
     assert!(refused > 5);

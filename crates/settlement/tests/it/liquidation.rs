@@ -98,7 +98,7 @@ fn a_severe_shortage_is_liquidated_without_grace() {
     bench.price(1_600 * ONE);
     let severe = bench.liquidate(MALLORY, 10, 0);
     bench.done(&[CAROL], severe);
-    assert!(matches!(bench.status(MALLORY), Status::Liquidating { .. }));
+    std::assert_matches!(bench.status(MALLORY), Status::Liquidating { .. });
     // What reduces its risk the owner may still do; nothing else.
     let release = Body::Release {
         asset: QUOTE,

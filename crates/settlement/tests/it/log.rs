@@ -92,15 +92,12 @@ fn what_leads_elsewhere_is_found_where_it_does() {
     let mut log = whole.clone();
     log.blocks[4].digest.0[0] ^= 1;
     let difference = follow(&log).unwrap_err();
-    assert!(
-        matches!(
-            difference,
-            ReplayError::Differs {
-                block: 5,
-                difference: Difference::State { .. }
-            }
-        ),
-        "{difference}"
+    std::assert_matches!(
+        difference,
+        ReplayError::Differs {
+            block: 5,
+            difference: Difference::State { .. }
+        }
     );
     // A signature that is not the signer's: rejected now, and applied then.
     let mut log = whole;
@@ -139,10 +136,7 @@ fn what_is_no_log_is_refused_with_what_is_wrong() {
     let whole = u64::try_from(file.len()).unwrap();
     for length in [17, 20, 26, 1_000, file.len() - 1] {
         let cut = Log::from_file(&file[..length]);
-        assert!(
-            matches!(cut, Err(LogError::Length { .. })),
-            "{length} {cut:?}"
-        );
+        std::assert_matches!(cut, Err(LogError::Length { .. }), "{length} {cut:?}");
     }
     let longer = [&file[..], &[0]].concat();
     let (expected, found) = (whole, whole + 1);

@@ -133,28 +133,22 @@ fn without_an_offset_a_dealer_that_aims_is_caught() {
     // With nobody who lies in the ceremony, it is the hand-over that fails.
     options.dealing = Some(DealingLie::Nothing);
     let cause = first_failure(&options);
-    assert!(
-        matches!(
-            cause,
-            Some(CeremonyCause::Safety(BrokenPromise::Handover(_)))
-        ),
-        "{cause:?}"
+    std::assert_matches!(
+        cause,
+        Some(CeremonyCause::Safety(BrokenPromise::Handover(_)))
     );
 }
 
 #[test]
 fn a_forgotten_log_is_caught() {
     let cause = caught(CeremonyFault::ForgetLog, None);
-    assert!(
-        matches!(
-            cause,
-            Some(
-                CeremonyCause::Safety(
-                    BrokenPromise::FalseEvidence { .. } | BrokenPromise::Contradiction { .. }
-                ) | CeremonyCause::Liveness(_)
-            )
-        ),
-        "{cause:?}"
+    std::assert_matches!(
+        cause,
+        Some(
+            CeremonyCause::Safety(
+                BrokenPromise::FalseEvidence { .. } | BrokenPromise::Contradiction { .. }
+            ) | CeremonyCause::Liveness(_)
+        )
     );
 }
 
@@ -162,10 +156,7 @@ fn a_forgotten_log_is_caught() {
 fn requests_without_answers_are_caught() {
     let starved = Schedule::Starve(ValidatorIndex(0));
     let cause = caught(CeremonyFault::NoAnswers, Some(starved));
-    assert!(
-        matches!(cause, Some(CeremonyCause::Liveness(_))),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Some(CeremonyCause::Liveness(_)));
 }
 
 #[test]
@@ -180,7 +171,7 @@ fn showing_before_durable_is_caught_and_the_failure_names_its_replay() {
         .find_map(failed)
         .expect("the driver is broken");
     let cause = &failure.cause;
-    assert!(matches!(cause, CeremonyCause::Safety(_)), "{cause:?}");
+    std::assert_matches!(cause, CeremonyCause::Safety(_));
     let command = failure.replay_command();
     let expected = "quorate sim --ceremony --validators 4 --seeds ";
     assert!(command.starts_with(expected), "{command}");

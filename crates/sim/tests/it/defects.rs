@@ -138,10 +138,7 @@ fn a_leader_that_is_believed_moves_time() {
         ..SimOptions::new(4, 0..SEEDS)
     };
     let cause = with_mutation(Mutation::LeaderBelieved, options);
-    assert!(
-        matches!(cause, Cause::Safety(Violation::Time { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::Time { .. }));
 }
 
 #[test]
@@ -151,10 +148,7 @@ fn without_suspicion_two_liars_flood_the_others() {
         ..SimOptions::new(7, 0..SEEDS)
     };
     let cause = with_mutation(Mutation::NobodySuspected, from_seed(1, options));
-    assert!(
-        matches!(cause, Cause::Safety(Violation::Flooded { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::Flooded { .. }));
 }
 
 #[test]
@@ -166,10 +160,7 @@ fn a_coin_that_nobody_verifies_forks() {
 #[test]
 fn a_certificate_that_nobody_verifies_is_shown() {
     let cause = with_fault(DriverFault::CertificateUnverified, liar(Leading::All));
-    assert!(
-        matches!(cause, Cause::Safety(Violation::Certificate { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::Certificate { .. }));
 }
 
 #[test]
@@ -200,7 +191,7 @@ fn coin_shares_in_blocks_only_stop_a_committee_after_a_lost_disk_and_a_brief_lia
         ..scenario(Scenario::BriefLiars)
     };
     let cause = with_fault(DriverFault::SharesInBlocksOnly, options);
-    assert!(matches!(cause, Cause::Liveness(_)), "{cause:?}");
+    std::assert_matches!(cause, Cause::Liveness(_));
 }
 
 /// A validator that finds out that it has sent what it does not know of asks the others; if all have, nobody goes on.
@@ -215,10 +206,7 @@ fn sending_before_durable_is_caught() {
 #[test]
 fn a_vote_that_leaves_before_it_is_durable_is_caught() {
     let cause = with_fault(DriverFault::VoteBeforeDurable, scenario(Scenario::Calm));
-    assert!(
-        matches!(cause, Cause::Safety(Violation::UnboundShare { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::UnboundShare { .. }));
 }
 
 #[test]
@@ -227,37 +215,31 @@ fn logs_that_are_cut_while_finality_stands_end_it_for_good() {
         DriverFault::SaveUncertified,
         scenario(Scenario::FinalityStands),
     );
-    assert!(matches!(cause, Cause::Liveness(_)), "{cause:?}");
+    std::assert_matches!(cause, Cause::Liveness(_));
 }
 
 #[test]
 fn without_the_points_of_before_a_restart_nobody_can_join() {
     let cause = with_fault(DriverFault::ForgetPoints, scenario(Scenario::Newcomer));
-    assert!(matches!(cause, Cause::Liveness(_)), "{cause:?}");
+    std::assert_matches!(cause, Cause::Liveness(_));
 }
 
 #[test]
 fn a_forgotten_log_is_caught() {
     let cause = with_fault(DriverFault::ForgetLog, scenario(Scenario::CrashOften));
-    assert!(matches!(cause, Cause::Safety(_)), "{cause:?}");
+    std::assert_matches!(cause, Cause::Safety(_));
 }
 
 #[test]
 fn a_torn_tail_that_is_not_cut_cannot_be_read_again() {
     let cause = with_fault(DriverFault::KeepTornTail, scenario(Scenario::CrashAll));
-    assert!(
-        matches!(cause, Cause::Safety(Violation::Restart { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::Restart { .. }));
 }
 
 #[test]
 fn a_checkpoint_without_its_state_is_refused() {
     let cause = with_fault(DriverFault::HalfCheckpoint, scenario(Scenario::CrashOften));
-    assert!(
-        matches!(cause, Cause::Safety(Violation::Restart { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::Restart { .. }));
 }
 
 #[test]
@@ -266,29 +248,23 @@ fn a_state_whose_chunks_nobody_verified_is_refused() {
     // It keeps up with the others, so that it has the points that they have.
     options.behaviours = Some(vec![Behaviour::OmittingParents]);
     let cause = with_fault(DriverFault::ChunksUnverified, options);
-    assert!(
-        matches!(cause, Cause::Safety(Violation::Restart { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::Restart { .. }));
 }
 
 #[test]
 fn a_validator_that_does_not_ask_after_its_disk_was_lost_equivocates() {
     let world = from_seed(2, SimOptions::new(4, 0..SEEDS));
     let cause = with_fault(DriverFault::NoGuard, world);
-    assert!(
-        matches!(
-            cause,
-            Cause::Safety(Violation::Equivocation { .. } | Violation::FalseEvidence { .. })
-        ),
-        "{cause:?}"
+    std::assert_matches!(
+        cause,
+        Cause::Safety(Violation::Equivocation { .. } | Violation::FalseEvidence { .. })
     );
 }
 
 #[test]
 fn missing_greetings_are_caught_as_a_stall() {
     let cause = with_fault(DriverFault::NoGreeting, scenario(Scenario::CrashAll));
-    assert!(matches!(cause, Cause::Liveness(_)), "{cause:?}");
+    std::assert_matches!(cause, Cause::Liveness(_));
 }
 
 #[test]
@@ -306,10 +282,7 @@ fn payload_that_is_not_proposed_again_is_caught_as_owed() {
 fn payload_that_is_given_back_twice_is_ordered_twice() {
     let world = from_seed(22, silences(Leading::All, &[]));
     let cause = with_fault(DriverFault::ReclaimTwice, world);
-    assert!(
-        matches!(cause, Cause::Safety(Violation::OrderedTwice { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::OrderedTwice { .. }));
 }
 
 #[test]
@@ -329,10 +302,7 @@ fn what_waits_when_a_validator_is_stopped_is_owed() {
 #[test]
 fn a_round_of_randomness_before_its_time_is_noticed() {
     let cause = with_fault(DriverFault::RoundBeforeTime, scenario(Scenario::Calm));
-    assert!(
-        matches!(cause, Cause::Safety(Violation::RoundEarly { .. })),
-        "{cause:?}"
-    );
+    std::assert_matches!(cause, Cause::Safety(Violation::RoundEarly { .. }));
 }
 
 #[test]

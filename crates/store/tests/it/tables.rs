@@ -146,7 +146,7 @@ fn foreign_newer_and_other_files_are_refused() {
         Err(TablesError::NotTables)
     );
     let missing = Tables::open(path.join("below a file"), &options());
-    assert!(matches!(missing, Err(TablesError::Disk(_))), "{missing:?}");
+    std::assert_matches!(missing, Err(TablesError::Disk(_)));
 
     let tables = open(&MemoryDisk::new()).unwrap();
     let reserved = tables.commit(Batch::new().put(Table("quorate_store_meta"), b"store_id", b""));
@@ -169,10 +169,10 @@ fn a_full_or_failing_disk_leaves_the_last_commit() {
     let tables = open(&disk).unwrap();
     assert_eq!(tables.last(HEADERS).unwrap().unwrap().0, b"1");
     disk.fail_next_syncs(1);
-    assert!(matches!(
+    std::assert_matches!(
         tables.commit(Batch::new().put(HEADERS, b"2", b"lost")),
         Err(TablesError::Disk(_))
-    ));
+    );
     assert_eq!(
         tables.commit(Batch::new().put(HEADERS, b"3", b"refused")),
         Err(TablesError::Poisoned)
@@ -338,7 +338,7 @@ fn a_flipped_bit_of_a_value_is_never_read_and_the_error_names_the_row() {
     let read = |height: u64| tables.get(HEADERS, &height.to_be_bytes());
     assert_eq!(read(1), Ok(Some(b"the header of height 1".to_vec())));
     let told = read(2).unwrap_err();
-    assert!(matches!(told, TablesError::Damaged { .. }), "{told:?}");
+    std::assert_matches!(told, TablesError::Damaged { .. });
     assert_eq!(
         told.to_string(),
         "tables: the entry 2 of headers is damaged"
@@ -398,7 +398,7 @@ fn tables_of_version_1_open_as_they_are_unless_they_are_damaged() {
     }
     damage(&disk, b"headers of 1234");
     let read = open(&disk).unwrap().get(HEADERS, &1234u64.to_be_bytes());
-    assert!(matches!(read, Err(TablesError::Damaged { .. })), "{read:?}");
+    std::assert_matches!(read, Err(TablesError::Damaged { .. }));
 }
 
 #[test]

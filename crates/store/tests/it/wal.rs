@@ -182,7 +182,7 @@ fn any_flipped_byte_is_found() {
                         assert!(Some(name) == names.last() && offset >= positions[10].offset);
                     }
                     Err(WalError::NewerFormat { .. }) => assert!((8..12).contains(&offset)),
-                    Err(error) => assert!(matches!(error, WalError::Corrupt { .. }), "{error:?}"),
+                    Err(error) => std::assert_matches!(error, WalError::Corrupt { .. }),
                 }
             }
         }
@@ -228,7 +228,7 @@ fn a_record_copied_into_a_payload_is_no_record() {
         offset: outer.offset + RECORD_HEADER,
         ..positions[0]
     };
-    assert!(matches!(wal.read(within), Err(WalError::Corrupt { .. })));
+    std::assert_matches!(wal.read(within), Err(WalError::Corrupt { .. }));
 }
 
 #[test]
@@ -242,10 +242,7 @@ fn a_failed_sync_or_write_poisons_until_reopened() {
         let (mut wal, ..) = open(&disk).unwrap();
         wal.append(5, b"doubtful").unwrap();
         inject(&disk);
-        assert!(matches!(
-            wal.flush(),
-            Err(WalError::Disk(DiskError::Io { .. }))
-        ));
+        std::assert_matches!(wal.flush(), Err(WalError::Disk(DiskError::Io { .. })));
         assert!(wal.is_poisoned());
         assert_eq!(wal.flush(), Err(WalError::Poisoned));
         assert_eq!(wal.append(5, b"more"), Err(WalError::Poisoned));

@@ -219,10 +219,7 @@ fn run(steps: &[Step]) {
                     .sum();
                 disk.set_capacity(Some(used + spare));
                 let flushed = wal.flush();
-                assert!(
-                    matches!(flushed, Ok(_) | Err(WalError::Full)),
-                    "{flushed:?}"
-                );
+                std::assert_matches!(flushed, Ok(_) | Err(WalError::Full));
                 model.durable = model
                     .records
                     .iter()

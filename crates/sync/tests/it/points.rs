@@ -196,7 +196,7 @@ fn a_point_of_anybody_else_is_refused() {
                 ..good.clone()
             };
             let refused = trust.point(&forged);
-            assert!(matches!(refused, Err(PointError::History { .. })), "{at}");
+            std::assert_matches!(refused, Err(PointError::History { .. }), "{at}");
         }
     }
 }

@@ -164,8 +164,9 @@ fn every_prefix_is_truncated() {
     ) {
         for length in 0..bytes.len() {
             let error = decode(&bytes[..length]).unwrap_err();
-            assert!(
-                matches!(error, CodecError::Truncated { .. }),
+            std::assert_matches!(
+                error,
+                CodecError::Truncated { .. },
                 "{length} bytes: {error}"
             );
         }

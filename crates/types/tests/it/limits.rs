@@ -149,7 +149,7 @@ fn a_block_of_another_version_is_named_so() {
 fn a_newer_program_is_advised_only_where_one_may_help() {
     let advises = |file: &[u8]| {
         let error = ProofBundle::from_file(file).unwrap_err();
-        assert!(matches!(error, CodecError::Version { .. }), "{error}");
+        std::assert_matches!(error, CodecError::Version { .. });
         error.to_string().contains("newer program")
     };
     assert!(advises(&(ProofBundle::VERSION + 1).to_bytes()));
@@ -168,10 +168,10 @@ fn a_huge_count_costs_nothing() {
     };
     bytes.truncate(allocations);
     bytes.extend_from_slice(&ALLOCATIONS_MAX.to_le_bytes());
-    assert!(matches!(
+    std::assert_matches!(
         Genesis::from_bytes(&bytes),
         Err(CodecError::Truncated { .. })
-    ));
+    );
     bytes.truncate(allocations);
     bytes.extend_from_slice(&(ALLOCATIONS_MAX + 1).to_le_bytes());
     assert_eq!(

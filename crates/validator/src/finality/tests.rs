@@ -204,7 +204,7 @@ fn a_bad_share_is_blamed_and_waits_for_a_good_one() {
     let batch = jobs(&mut out);
     let verdict = CandidateVerdict::on_shares(&batch[0], None, vec![ValidatorIndex(1)]);
     finality.verdicts(vec![verdict], &mut out);
-    assert!(matches!(
+    std::assert_matches!(
         &out[..],
         [Effect::Evidence(
             Evidence::BadFinalityShare {
@@ -213,7 +213,7 @@ fn a_bad_share_is_blamed_and_waits_for_a_good_one() {
             },
             _
         )]
-    ));
+    );
     out.clear();
     finality.share(ValidatorIndex(1), share(1, hash, 1), &mut out);
     assert!(
@@ -336,17 +336,15 @@ fn a_bad_certificate_convicts_its_sender_alone() {
         .filter(|effect| matches!(effect, Effect::Evidence(..)));
     assert_eq!(convicted.count(), 1);
     let next = jobs(&mut out);
-    assert!(
-        matches!(
-            next[..],
-            [Candidate {
-                proof: Proof::Signature {
-                    from: ValidatorIndex(2),
-                    ..
-                },
+    std::assert_matches!(
+        next[..],
+        [Candidate {
+            proof: Proof::Signature {
+                from: ValidatorIndex(2),
                 ..
-            }]
-        ),
+            },
+            ..
+        }],
         "the next peer's offer is looked at: {next:?}"
     );
     let verdict = CandidateVerdict::on_offer(&next[0], ValidatorIndex(2), Signature([2; 48]), true);
@@ -375,14 +373,12 @@ fn bad_shares_do_not_condemn_a_certificate_that_waits() {
     let verdict = CandidateVerdict::on_shares(&batch[0], None, vec![ValidatorIndex(0)]);
     finality.verdicts(vec![verdict], &mut out);
     let next = jobs(&mut out);
-    assert!(
-        matches!(
-            next[..],
-            [Candidate {
-                proof: Proof::Signature { .. },
-                ..
-            }]
-        ),
+    std::assert_matches!(
+        next[..],
+        [Candidate {
+            proof: Proof::Signature { .. },
+            ..
+        }],
         "{next:?}"
     );
 }

@@ -255,7 +255,7 @@ fn one_that_is_lost_beside_one_that_is_gone_goes_on_by_its_operators_word() {
         net.restart_with(2, &committee, true);
         net.restart_told(2, &committee, false, |validator| {
             let refused = validator.lift_bound(round, 1);
-            assert!(matches!(refused, Err(Unlifted::Other(_))), "{refused:?}");
+            std::assert_matches!(refused, Err(Unlifted::Other(_)));
         });
     }
 }

@@ -211,7 +211,7 @@ fn a_validator_that_was_deceived_accuses_and_stops() {
     };
     let accused: Vec<u16> = out.iter().filter_map(accused).collect();
     assert_eq!(accused, [2, 3]);
-    assert!(matches!(out.last(), Some(Effect::Deceived { .. })));
+    std::assert_matches!(out.last(), Some(Effect::Deceived { .. }));
     out.clear();
     validator.step(Timestamp(net.now + 1_000_000), Input::Tick, &mut out);
     assert!(out.is_empty(), "{out:?}");

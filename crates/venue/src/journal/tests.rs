@@ -122,7 +122,7 @@ fn a_damaged_state_is_not_taken_for_an_empty_one() {
     assert!(desk.disk.flip_byte(segment, 10_000, 1));
     for _ in 0..2 {
         let opened = Journal::open(desk.disk.clone(), [1; 32]).map(drop);
-        assert!(matches!(opened, Err(JournalError::StateLost)), "{opened:?}");
+        std::assert_matches!(opened, Err(JournalError::StateLost));
     }
 }
 

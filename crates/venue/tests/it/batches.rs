@@ -81,5 +81,5 @@ fn a_batch_keeps_its_numbers_though_a_view_lacks_the_one_before_it() {
     world.venue.see(&old, world.now_ms).unwrap();
     world.see();
     let records = world.effects().records;
-    assert!(matches!(records[..], [Record::Renewed(_)]), "{records:?}");
+    std::assert_matches!(records[..], [Record::Renewed(_)], "{records:?}");
 }

@@ -125,7 +125,7 @@ fn trades_behind_a_batch_that_is_forgotten_get_other_numbers() {
     world.outlast_batches();
     let stranded = certified(&mut world);
     world.turn(Some(kept));
-    assert!(matches!(world.order(&stranded).1, Outcome::Rejected { .. }));
+    std::assert_matches!(world.order(&stranded).1, Outcome::Rejected { .. });
     // The rounds that were lost, and those of the batch.
     world.outlast_batches();
     world.outlast_batches();

@@ -43,10 +43,7 @@ fn requests_are_read_as_they_were_written_and_others_say_what_is_wrong() {
         r#"{"id": 1, "method": "subscribe", "params": {"channels": ["fills.me"]}}"#,
     ] {
         let refused = Call::read(wrong).request;
-        assert!(
-            matches!(refused, Err(Refusal::Malformed(_))),
-            "{wrong}: {refused:?}"
-        );
+        std::assert_matches!(refused, Err(Refusal::Malformed(_)), "{wrong}: {refused:?}");
     }
 }
 

@@ -334,7 +334,7 @@ impl World {
     /// Has the chain execute a batch of one trade, and tells the venue.
     pub(crate) fn settle(&mut self, batch: &SignedOperation) {
         let (id, outcome) = self.order(batch);
-        assert!(matches!(outcome, Outcome::Market { .. }), "{outcome:?}");
+        std::assert_matches!(outcome, Outcome::Market { .. });
         self.end_block();
         self.venue.settle(id, self.at(), &outcome);
         let ended = self.effects().trades;

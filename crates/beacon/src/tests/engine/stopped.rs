@@ -147,10 +147,7 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     let first = naming(&sitting, 4, first_record());
     walk.take(anchor(first.clone()));
     let behind = walk.refuse(anchor(first));
-    assert!(
-        matches!(behind, BeaconError::AnchorBehind { .. }),
-        "{behind}"
-    );
+    std::assert_matches!(behind, BeaconError::AnchorBehind { .. });
     turn(&mut walk, 5);
     turn(&mut walk, 6);
     assert_eq!(walk.beacon.committee(SHARD), Some(&sitting));
@@ -178,7 +175,7 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     assert_eq!(walk.beacon.stopped(SHARD), None);
     // What the committee before says now never happened.
     let late = walk.refuse(anchor(certificate(&sitting, 7, NONE, 0)));
-    assert!(matches!(late, BeaconError::WrongTerm { .. }), "{late}");
+    std::assert_matches!(late, BeaconError::WrongTerm { .. });
     walk.take(anchor(certificate(&begun, 7, NONE, 0)));
 }
 
@@ -207,7 +204,7 @@ fn what_is_void_stays_void_when_the_next_committee_is_lost_too() {
     }
     assert!(walk.beacon.stopped(SHARD).is_some());
     let void = walk.refuse(anchor(naming(&sitting, 9, first_record())));
-    assert!(matches!(void, BeaconError::WrongTerm { .. }), "{void}");
+    std::assert_matches!(void, BeaconError::WrongTerm { .. });
     walk.take(anchor(last.clone()));
     assert_eq!(walk.beacon.stopped(SHARD).unwrap().shown, Some(Height(4)));
 
@@ -224,7 +221,7 @@ fn what_is_void_stays_void_when_the_next_committee_is_lost_too() {
     }
     assert_eq!(walk.beacon.key(SHARD).unwrap().epoch, Epoch(2));
     let void = walk.refuse(anchor(naming(&sitting, 9, first_record())));
-    assert!(matches!(void, BeaconError::WrongTerm { .. }), "{void}");
+    std::assert_matches!(void, BeaconError::WrongTerm { .. });
     walk.take(anchor(last));
     assert_eq!(walk.beacon.stopped(SHARD).unwrap().shown, Some(Height(4)));
     let bytes = walk.beacon.to_bytes();

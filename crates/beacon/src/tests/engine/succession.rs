@@ -73,7 +73,7 @@ fn the_next_record_names_whoever_has_made_a_key() {
                 let next = next(&walk, shard, &[]);
                 let proof = shown(&walk, &next, 10 * epoch);
                 let effects = walk.take(succession(&proof));
-                assert!(matches!(effects[0], Effect::Turn { .. }));
+                std::assert_matches!(effects[0], Effect::Turn { .. });
                 if shard.0 < 3 {
                     assert_eq!(walk.beacon.successor(shard), Some(&next));
                     assert_eq!(walk.beacon.committee(shard), sitting.as_ref());
@@ -174,10 +174,7 @@ fn nobody_sits_who_was_not_drawn() {
     rekeyed.group_key = group_key(701);
     for other in [&swapped, &rekeyed] {
         let error = refused(&mut walk, other);
-        assert!(
-            matches!(error, BeaconError::OtherSuccessor { .. }),
-            "{error}"
-        );
+        std::assert_matches!(error, BeaconError::OtherSuccessor { .. });
     }
     walk.beacon.mutation = Some(Mutation::RecordWithoutReady);
     let mut lying = proof.clone();
@@ -218,17 +215,14 @@ fn nobody_sits_who_was_not_drawn() {
     let proof = shown(&walk, &good, 9);
     walk.take(succession(&proof));
     let again = refused(&mut walk, &proof);
-    assert!(
-        matches!(again, BeaconError::SuccessorWaits { .. }),
-        "{again}"
-    );
+    std::assert_matches!(again, BeaconError::SuccessorWaits { .. });
     let wait = walk.beacon.parameters().rules.turn_length;
     walk.pass(wait);
     let nobody = BeaconError::NobodyDrawn { shard: SHARD };
     assert_eq!(refused(&mut walk, &proof), nobody);
     // Its term is over, wherever the shard has come to.
     let late = walk.refuse(anchor(certificate_of(&sitting, 12)));
-    assert!(matches!(late, BeaconError::WrongTerm { .. }), "{late}");
+    std::assert_matches!(late, BeaconError::WrongTerm { .. });
 }
 
 #[test]

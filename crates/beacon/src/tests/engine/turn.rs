@@ -29,14 +29,14 @@ fn a_turn_from_freeze_to_record() {
         let last = [7, 8, 9];
         for (shard, last) in (1..3).zip(last) {
             let effects = walk.hand_over(shard, last);
-            assert!(matches!(effects[..], [Effect::HandedOver { .. }]));
+            std::assert_matches!(effects[..], [Effect::HandedOver { .. }]);
         }
         let effects = walk.hand_over(3, 9);
         let record = walk.beacon.record().clone();
-        assert!(matches!(
+        std::assert_matches!(
             effects[..],
             [Effect::HandedOver { .. }, Effect::Recorded { .. }]
-        ));
+        );
         assert_eq!(record.require_follows(&first), Ok(()));
         for (key, last) in record.shards.iter().zip(last) {
             assert_eq!((key.epoch, key.first), (Epoch(1), Height(last + 1)));
@@ -86,7 +86,7 @@ fn a_shard_may_hand_over_after_the_record() {
     };
     assert_eq!(walk.refuse(next_of(&incoming)), waits);
     let effects = walk.hand_over(2, 3);
-    assert!(matches!(effects[..], [Effect::HandedOver { .. }]));
+    std::assert_matches!(effects[..], [Effect::HandedOver { .. }]);
     assert_eq!(walk.beacon.key(ShardId(2)).unwrap().epoch, Epoch(1));
     walk.make_ready(2);
     walk.hand_over(2, 6);
@@ -191,7 +191,7 @@ fn too_few_validators_postpone_the_turn() {
         identity(60),
         encryption_key(60, 0),
     )));
-    assert!(matches!(walk.pass(1)[..], [Effect::AwaitSeed { .. }]));
+    std::assert_matches!(walk.pass(1)[..], [Effect::AwaitSeed { .. }]);
 }
 
 #[test]

@@ -112,7 +112,7 @@ fn only_the_decider_cancels_and_only_for_a_key_that_may() {
     let mut forged = cancel(&signed, 2);
     forged.signature = secret(3).sign(DomainTag::AtomicCancel, signed.id().0.as_ref());
     let refused = Verified::<Cancel>::check(forged, &network(4)).err();
-    assert!(matches!(refused, Some(TransactionError::Signature { .. })));
+    std::assert_matches!(refused, Some(TransactionError::Signature { .. }));
     // An owner's consent is no cancel.
     let mut forged = cancel(&signed, 2);
     forged.signature = secret(2).sign(DomainTag::AtomicSignature, signed.id().0.as_ref());

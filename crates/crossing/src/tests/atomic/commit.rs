@@ -205,6 +205,6 @@ fn without_a_market_nobody_can_read_what_is_said_to_markets() {
     };
     one.deliver(&bundle.open(&payments, &roots).unwrap())
         .unwrap();
-    assert!(matches!(one.alarms()[..], [Alarm::Unreadable { .. }]));
+    std::assert_matches!(one.alarms()[..], [Alarm::Unreadable { .. }]);
     assert_eq!(one.crossing.remembered(), 0);
 }

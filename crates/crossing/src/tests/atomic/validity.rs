@@ -169,10 +169,7 @@ fn every_owner_must_have_signed_this_very_transaction() {
         Some(many)
     );
     let swapped = check(vec![good[1], good[0]]);
-    assert!(matches!(swapped, Some(TransactionError::Signature { .. })));
+    std::assert_matches!(swapped, Some(TransactionError::Signature { .. }));
     let other = gather(6).signatures;
-    assert!(matches!(
-        check(other),
-        Some(TransactionError::Signature { .. })
-    ));
+    std::assert_matches!(check(other), Some(TransactionError::Signature { .. }));
 }

@@ -432,14 +432,14 @@ fn rounds_end_at_the_limit() {
 fn decoding_refuses_rounds_and_kinds_that_there_are_not() {
     let mut too_high = echo1(0, true).to_bytes();
     too_high[1..].copy_from_slice(&(ROUND_MAX + 1).to_le_bytes());
-    assert!(matches!(
+    std::assert_matches!(
         Message::from_bytes(&too_high),
         Err(CodecError::TooMany { .. })
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         Message::from_bytes(&[11]),
         Err(CodecError::Variant { found: 11, .. })
-    ));
+    );
 }
 
 fn any_message() -> impl Strategy<Value = Message> {

@@ -34,13 +34,13 @@ fn holder(me: u16) -> RealWork {
     let mut work = RealWork::new(&FOUR, ValidatorIndex(me), 2);
     for dealing in DEALINGS.iter() {
         let result = work.perform(Job::Validate(dealing.clone()));
-        assert!(matches!(
+        std::assert_matches!(
             result,
             JobResult::Validated {
                 verdict: Ok(()),
                 ..
             }
-        ));
+        );
     }
     work
 }

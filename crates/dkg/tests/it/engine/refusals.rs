@@ -177,10 +177,10 @@ fn lies_are_told_apart() {
         );
     }
     let forgery = cost(&mut started(), vec![forged(ME)]);
-    assert!(matches!(
+    std::assert_matches!(
         forgery,
         Some(MessageError::Dealing(DealingFault::Signature(_)))
-    ));
+    );
 }
 
 #[test]

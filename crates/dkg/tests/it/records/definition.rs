@@ -374,10 +374,7 @@ fn previous_keys_are_checked() {
     let degree = PreviousError::Keys(KeysError::Degree { threshold: 3 });
     assert_eq!(swapped, degree);
     let point = refused(&|previous| previous.members[1].share_key.0[0] ^= 0x80);
-    assert!(matches!(
-        point,
-        PreviousError::Keys(KeysError::Member { .. })
-    ));
+    std::assert_matches!(point, PreviousError::Keys(KeysError::Member { .. }));
     let group = refused(&|previous| previous.group_key = previous.members[0].share_key);
     assert_eq!(group, degree);
 }

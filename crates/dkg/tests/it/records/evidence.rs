@@ -309,7 +309,7 @@ fn a_chunk_out_of_range_is_decrypted_and_convicts() {
             dealing: dealings[1].clone(),
             opening,
         };
-        assert!(matches!(verdict(&honest), Err(EvidenceError::Opening(_))));
+        std::assert_matches!(verdict(&honest), Err(EvidenceError::Opening(_)));
     }
 }
 
@@ -347,7 +347,7 @@ fn honest_chunks_convict_nobody() {
         let canonical = EvidenceError::Opening(OpeningError::Canonical { value });
         let in_range = (0..65536).contains(&value);
         assert_eq!(error == canonical, in_range, "{value}: {error}");
-        assert!(matches!(error, EvidenceError::Opening(_)), "{error}");
+        std::assert_matches!(error, EvidenceError::Opening(_));
         let DealerEvidence::BadChunk { opening, .. } = evidence else {
             panic!("{evidence:?}");
         };
@@ -372,7 +372,7 @@ fn chunks_of_invalid_dealings_are_not_looked_at() {
         dealing: sign(0, body),
         opening: opening.clone(),
     };
-    assert!(matches!(verdict(&evidence), Err(EvidenceError::Invalid(_))));
+    std::assert_matches!(verdict(&evidence), Err(EvidenceError::Invalid(_)));
     let mut unsigned = HONEST.dealings[0].clone();
     unsigned.signature.0[1] ^= 1;
     let evidence = DealerEvidence::BadChunk {

@@ -62,10 +62,7 @@ impl Committee {
             assert_eq!(handover.verify_ready(word), Ok(()));
         }
         let few = handover.complete(&ready[..quorum - 1]).unwrap_err();
-        assert!(matches!(
-            few,
-            ReadyError::Combine(CombineError::NotEnough { .. })
-        ));
+        std::assert_matches!(few, ReadyError::Combine(CombineError::NotEnough { .. }));
         let transcript = handover.complete(&ready[ready.len() - quorum..]).unwrap();
         assert_eq!(
             transcript,
@@ -194,14 +191,11 @@ fn another_order_or_choice_is_another_transcript_and_one_completes() {
             ..*word
         })
         .collect();
-    assert!(matches!(
+    std::assert_matches!(
         order.verify_ready(&claimed[0]),
         Err(ReadyError::Share { .. })
-    ));
-    assert!(matches!(
-        order.complete(&claimed),
-        Err(ReadyError::Combine(_))
-    ));
+    );
+    std::assert_matches!(order.complete(&claimed), Err(ReadyError::Combine(_)));
     assert!(first.complete(&ready).is_ok());
     // A list in another order than the certified one is refused.
     let mut transcript = first.complete(&ready).unwrap();
@@ -264,7 +258,7 @@ fn dealings_count_once_and_until_there_are_enough() {
     let Ordered::Evidence(evidence) = reshare.order(second, &Sequential) else {
         panic!("no evidence");
     };
-    assert!(matches!(*evidence, DealerEvidence::TwoDealings { .. }));
+    std::assert_matches!(*evidence, DealerEvidence::TwoDealings { .. });
     assert_eq!(evidence.verify(&handing.ceremony), Ok(ValidatorIndex(0)));
 }
 

@@ -144,7 +144,7 @@ fn what_fails_is_named() {
     assert_eq!(more, invalid);
 
     let degree = refused(|transcript| transcript.keys.shares.swap(0, 1));
-    assert!(matches!(degree, TranscriptError::Keys(_)), "{degree}");
+    std::assert_matches!(degree, TranscriptError::Keys(_));
     let fewer = refused(|transcript| {
         transcript.keys.shares.pop();
     });

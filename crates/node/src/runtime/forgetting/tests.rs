@@ -191,10 +191,7 @@ fn keys_are_of_the_identity_that_has_made_them() {
     let home = Home::new();
     require_own_keys(&home.config, &kept::identity(&home.config).unwrap()).unwrap();
     let refused = require_own_keys(&home.config, bo(&committee(5)).identity);
-    assert!(
-        matches!(refused, Err(NodeError::OtherIdentity { .. })),
-        "{refused:?}"
-    );
+    std::assert_matches!(refused, Err(NodeError::OtherIdentity { .. }));
 }
 
 #[test]

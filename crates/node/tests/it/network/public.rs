@@ -254,10 +254,7 @@ async fn outcomes_carry_their_proof() {
         .unwrap()
         .into_inner()
         .status;
-    assert!(matches!(
-        status,
-        Some(get_outcome_response::Status::Pending(_))
-    ));
+    std::assert_matches!(status, Some(get_outcome_response::Status::Pending(_)));
     let status = client.get_outcome(ask(&[2; 32])).await.unwrap_err();
     expect(&status, Code::NotFound, ErrorReason::TransactionUnknown);
     let status = client.get_outcome(ask(&[2; 31])).await.unwrap_err();

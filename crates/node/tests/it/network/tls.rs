@@ -47,12 +47,9 @@ async fn a_member_cannot_stand_for_another() {
     refused(&server, &tls(&usual(), 1, 2), 2).await;
     // And to claim another's index takes another's secret.
     let claimed = PeerTls::new(&usual(), ValidatorIndex(2), &secret(2));
-    assert!(matches!(claimed, Err(TlsError::WrongIdentity { .. })));
+    std::assert_matches!(claimed, Err(TlsError::WrongIdentity { .. }));
     let nobody = PeerTls::new(&usual(), ValidatorIndex(4), &secret(2));
-    assert!(matches!(
-        nobody,
-        Err(TlsError::NoSuchMember { size: 4, .. })
-    ));
+    std::assert_matches!(nobody, Err(TlsError::NoSuchMember { size: 4, .. }));
 }
 
 #[tokio::test]

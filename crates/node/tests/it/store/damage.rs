@@ -134,15 +134,12 @@ async fn a_log_of_a_newer_format_is_refused() {
     let store = Copy::new().await;
     store.change(LOG, |bytes| bytes[8] += 1);
     let error = store.refusal().await;
-    assert!(
-        matches!(
-            error,
-            NodeError::Log(WalError::NewerFormat {
-                found: 2,
-                supported: 1
-            })
-        ),
-        "{error:?}"
+    std::assert_matches!(
+        error,
+        NodeError::Log(WalError::NewerFormat {
+            found: 2,
+            supported: 1
+        })
     );
 }
 
@@ -161,15 +158,12 @@ async fn tables_of_a_newer_format_are_refused() {
     transaction.commit().unwrap();
     drop(database);
     let error = store.refusal().await;
-    assert!(
-        matches!(
-            error,
-            NodeError::Tables(TablesError::NewerFormat {
-                found: 3,
-                supported: 2
-            })
-        ),
-        "{error:?}"
+    std::assert_matches!(
+        error,
+        NodeError::Tables(TablesError::NewerFormat {
+            found: 3,
+            supported: 2
+        })
     );
 }
 
@@ -194,10 +188,7 @@ async fn a_store_of_another_validator_or_chain_is_refused() {
     let log = store.committee.data_dir(1).join(LOG);
     std::fs::copy(log, store.path(LOG)).unwrap();
     let error = store.refusal().await;
-    assert!(
-        matches!(error, NodeError::Log(WalError::ForeignStore { .. })),
-        "{error:?}"
-    );
+    std::assert_matches!(error, NodeError::Log(WalError::ForeignStore { .. }));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -258,18 +249,12 @@ async fn a_file_that_holds_no_tables_is_refused() {
     let store = Copy::new().await;
     std::fs::write(store.path("tables.redb"), [7; 100_000]).unwrap();
     let error = store.refusal().await;
-    assert!(
-        matches!(error, NodeError::Tables(TablesError::NotTables)),
-        "{error:?}"
-    );
+    std::assert_matches!(error, NodeError::Tables(TablesError::NotTables));
     std::fs::write(store.path("tables.redb"), b"short").unwrap();
     let error = store.refusal().await;
-    assert!(
-        matches!(
-            error,
-            NodeError::Tables(TablesError::NotTables | TablesError::Corrupt)
-        ),
-        "{error:?}"
+    std::assert_matches!(
+        error,
+        NodeError::Tables(TablesError::NotTables | TablesError::Corrupt)
     );
 }
 
@@ -280,10 +265,7 @@ async fn a_store_is_opened_once() {
     let first = first.unwrap();
     let second = Node::start(store.config(), store.committee.secrets(0)).await;
     let error = second.err();
-    assert!(
-        matches!(error, Some(NodeError::Tables(TablesError::AlreadyOpen))),
-        "{error:?}"
-    );
+    std::assert_matches!(error, Some(NodeError::Tables(TablesError::AlreadyOpen)));
     first.shutdown().await.unwrap();
     store.starts().await;
 }

@@ -142,13 +142,9 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
         let fault = checks
             .into_iter()
             .find_map(|check| (check.part == part).then_some(check.fault).flatten());
-        assert!(
-            matches!(
-                fault,
-                Some(
-                    Fault::Certificate { height: Height(7) } | Fault::Foreign { height: Height(7) }
-                )
-            ),
+        std::assert_matches!(
+            fault,
+            Some(Fault::Certificate { height: Height(7) } | Fault::Foreign { height: Height(7) }),
             "{name}: {fault:?}"
         );
     }
@@ -156,14 +152,14 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
         batch.delete(Table("certificates"), key);
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Certificates);
-    assert!(matches!(fault, Fault::NoCertificate { height: Height(7) }));
+    std::assert_matches!(fault, Fault::NoCertificate { height: Height(7) });
     // A directory says itself which heights have certificates, and must not leave out that of its state.
     let state = exported.state_height.unwrap().0;
     let copy = changed(&committee, "left-out", |batch, _| {
         batch.put(PLACE, "lowest", Height(state + 1).to_bytes());
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Certificates);
-    assert!(matches!(fault, Fault::NoCertificate { .. }), "{fault}");
+    std::assert_matches!(fault, Fault::NoCertificate { .. });
     let copy = changed(&committee, "uncertified", |batch, _| {
         batch.delete(Table("certificates"), state.to_be_bytes());
     });
@@ -179,7 +175,7 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
         batch.put(Table("headers"), key, header.to_bytes());
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
-    assert!(matches!(fault, Fault::Chain { height: Height(8) }));
+    std::assert_matches!(fault, Fault::Chain { height: Height(8) });
     let joined = |batch: &mut Batch| {
         batch.put(Table("pruned"), "receipts", (state + 1).to_be_bytes());
     };
@@ -197,7 +193,7 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
         batch.put(Table("headers"), key, header.to_bytes());
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
-    assert!(matches!(fault, Fault::Receipts { height: Height(7) }));
+    std::assert_matches!(fault, Fault::Receipts { height: Height(7) });
     let copy = changed(&committee, "receipts", |batch, tables| {
         let other = tables.get(Table("receipts"), &key).unwrap().unwrap();
         let paid = tables.range(
@@ -211,13 +207,13 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
         batch.put(Table("receipts"), paid.unwrap().0, other);
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
-    assert!(matches!(fault, Fault::Receipts { .. }), "{fault}");
+    std::assert_matches!(fault, Fault::Receipts { .. });
     let copy = changed(&committee, "outcome-lost", |batch, tables| {
         let (key, entries) = tables.last(BUCKETS).unwrap().unwrap();
         batch.put(BUCKETS, key, &entries[ENTRY..]);
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
-    assert!(matches!(fault, Fault::NoOutcome { .. }), "{fault}");
+    std::assert_matches!(fault, Fault::NoOutcome { .. });
     for is_released in [false, true] {
         let name = format!("outcome-astray-{is_released}");
         let copy = changed(&committee, &name, |batch, tables| {
@@ -230,7 +226,7 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
             }
         });
         let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Receipts);
-        assert!(matches!(fault, Fault::Outcomes { count: 1 }), "{fault}");
+        std::assert_matches!(fault, Fault::Outcomes { count: 1 });
     }
     let copy = changed(&committee, "index", |batch, tables| {
         let two = tables.range(
@@ -242,7 +238,7 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
         batch.put(Table("blocks"), two[0].0.clone(), two[1].1.clone());
     });
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Blocks);
-    assert!(matches!(fault, Fault::Block { reference: Some(_) }));
+    std::assert_matches!(fault, Fault::Block { reference: Some(_) });
     let copy = changed(&committee, "state", |batch, tables| {
         let last = tables.last(Table("state")).unwrap().unwrap();
         batch.delete(Table("state"), last.0);
@@ -259,7 +255,7 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
     assert_eq!(checked(&checks, Part::Evidence), 1);
     std::fs::write(copy.join("evidence.jsonl"), line(3) + &line(4)).unwrap();
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Evidence);
-    assert!(matches!(fault, Fault::Stranger { line: 2 }));
+    std::assert_matches!(fault, Fault::Stranger { line: 2 });
 
     // The log: a byte of a first segment was durable, the end of the last may be torn.
     let log = copy.join("log");
@@ -284,12 +280,9 @@ async fn what_a_stopped_validator_holds_verifies_and_what_was_changed_is_named()
     let first = std::fs::read(&segments[0]).unwrap();
     std::fs::write(&segments[0], flipped(&first, 200)).unwrap();
     let fault = only_fault(verify(&committee, &copy).unwrap(), Part::Log);
-    assert!(
-        matches!(
-            fault,
-            Fault::Unreadable(NodeError::Log(WalError::Corrupt { segment: 0, .. }))
-        ),
-        "{fault}"
+    std::assert_matches!(
+        fault,
+        Fault::Unreadable(NodeError::Log(WalError::Corrupt { segment: 0, .. }))
     );
     // It ends before the place from which a start reads on.
     for later in &segments[1..] {
@@ -348,39 +341,30 @@ async fn a_directory_that_is_in_use_missing_or_of_somebody_else_is_refused() {
     let seat = committee.start(0).await;
     let data = committee.data_dir(0);
     let busy = verify(&committee, &data);
-    assert!(matches!(busy, Err(DatabaseError::Busy { .. })), "{busy:?}");
+    std::assert_matches!(busy, Err(DatabaseError::Busy { .. }));
     let busy = database::prune(
         &directory(&committee, &data, 0),
         &Pruning::default(),
         &mut |_, _, _| (),
     );
-    assert!(matches!(busy, Err(DatabaseError::Busy { .. })), "{busy:?}");
+    std::assert_matches!(busy, Err(DatabaseError::Busy { .. }));
     let busy = database::import(&directory(&committee, &data, 0), &data, &mut |_, _, _| ());
-    assert!(matches!(busy, Err(DatabaseError::Busy { .. })), "{busy:?}");
+    std::assert_matches!(busy, Err(DatabaseError::Busy { .. }));
     stop_all(vec![seat]).await;
     assert_good(&verify(&committee, &data).unwrap());
 
     let nothing = export(&committee, &committee.directory.path().join("none"));
-    assert!(
-        matches!(nothing, Err(DatabaseError::NothingCertified)),
-        "{nothing:?}"
-    );
+    std::assert_matches!(nothing, Err(DatabaseError::NothingCertified));
     let foreign = database::verify(&directory(&committee, &data, 1), &mut |_, _, _| ());
-    assert!(
-        matches!(
-            foreign,
-            Err(DatabaseError::Store(NodeError::Tables(
-                TablesError::ForeignStore { .. }
-            )))
-        ),
-        "{foreign:?}"
+    std::assert_matches!(
+        foreign,
+        Err(DatabaseError::Store(NodeError::Tables(
+            TablesError::ForeignStore { .. }
+        )))
     );
     let nowhere = committee.directory.path().join("nowhere");
     let missing = verify(&committee, &nowhere);
-    assert!(
-        matches!(missing, Err(DatabaseError::Missing { .. })),
-        "{missing:?}"
-    );
+    std::assert_matches!(missing, Err(DatabaseError::Missing { .. }));
     assert!(!nowhere.exists());
 }
 
@@ -464,7 +448,7 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
         written
     );
     let exists = export(&committee, &file);
-    assert!(matches!(exists, Err(DatabaseError::Write(_))), "{exists:?}");
+    std::assert_matches!(exists, Err(DatabaseError::Write(_)));
 
     // Flipped bytes: in the head, in a header, in a signature, in the state, in the hash; bytes missing and to spare.
     let bytes = std::fs::read(&file).unwrap();
@@ -479,14 +463,11 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
         assert!(!target.exists());
         refused
     };
-    assert!(matches!(
-        refuse(flipped(&bytes, 6)),
-        DatabaseError::NotExport { .. }
-    ));
-    assert!(matches!(
+    std::assert_matches!(refuse(flipped(&bytes, 6)), DatabaseError::NotExport { .. });
+    std::assert_matches!(
         refuse(flipped(&bytes, 8)),
         DatabaseError::ForeignFile { .. }
-    ));
+    );
     for (at, begins) in [
         (third + 200, third),
         (third + CERTIFICATE - 9, third),
@@ -511,10 +492,7 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
     let data = committee.data_dir(3);
     let place = directory(&committee, &data, 3);
     let taken = database::import(&place, &file, &mut |_, _, _| ());
-    assert!(
-        matches!(taken, Err(DatabaseError::NotEmpty { .. })),
-        "{taken:?}"
-    );
+    std::assert_matches!(taken, Err(DatabaseError::NotEmpty { .. }));
     std::fs::remove_dir_all(&data).unwrap();
     // The new disk is somewhere else, and has what was saved of the old one.
     let elsewhere = tempfile::tempdir().unwrap();

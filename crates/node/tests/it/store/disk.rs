@@ -271,10 +271,7 @@ async fn power_lost_amid_writes_stops_the_validator_and_no_restart_contradicts_w
         until_settled(&members, count).await;
         disk.power_off_after(changes);
         let error = members[0].node.wait().await;
-        assert!(
-            matches!(error, Some(NodeError::Log(WalError::Disk(_)))),
-            "{error:?}"
-        );
+        std::assert_matches!(error, Some(NodeError::Log(WalError::Disk(_))));
         let stopped = members.remove(0);
         stopped.node.shutdown().await.unwrap();
         disk.crash(count);

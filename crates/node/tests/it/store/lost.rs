@@ -356,10 +356,7 @@ async fn last_height(alone: &Seat) -> u64 {
 async fn ends_its_term(mut seat: Seat) {
     let ended = tokio::time::timeout(PATIENCE, seat.node.wait()).await;
     let ended = ended.expect("the term ends");
-    assert!(
-        matches!(ended, Some(NodeError::TermOver { epoch: EPOCH })),
-        "{ended:?}"
-    );
+    std::assert_matches!(ended, Some(NodeError::TermOver { epoch: EPOCH }));
     let _ = seat.node.shutdown().await;
 }
 
@@ -398,10 +395,7 @@ async fn who_has_a_later_state_sits_again_only_without_it() {
     let place = place.path();
     let refused = tokio::time::timeout(PATIENCE, loss.start(&term, place, 0)).await;
     let refused = refused.expect("it does not wait to join").err();
-    assert!(
-        matches!(refused, Some(NodeError::Void { .. })),
-        "{refused:?}"
-    );
+    std::assert_matches!(refused, Some(NodeError::Void { .. }));
 
     // The other one had no checkpoint yet.
     let tables = "1/tables.redb";
@@ -586,7 +580,7 @@ async fn who_runs_with_a_later_state_ends_for_good() {
     };
     let again = tokio::time::timeout(PATIENCE, Node::start(config, secrets)).await;
     let again = again.expect("it waits for nobody").err();
-    assert!(matches!(again, Some(NodeError::Void { .. })), "{again:?}");
+    std::assert_matches!(again, Some(NodeError::Void { .. }));
 }
 
 /// Under the first rules the genesis alone cannot tell that the first key is old.

@@ -251,10 +251,7 @@ async fn power_lost_while_the_log_is_cut_again_and_again_loses_nothing_that_bind
         until("the log is cut", || async { first(&disk) > before }).await;
         disk.power_off_after(changes);
         let error = members[0].node.wait().await;
-        assert!(
-            matches!(error, Some(NodeError::Log(WalError::Disk(_)))),
-            "{error:?}"
-        );
+        std::assert_matches!(error, Some(NodeError::Log(WalError::Disk(_))));
         members.remove(0).node.shutdown().await.unwrap();
         disk.crash(seed);
         members.insert(0, alone(&disk).await);

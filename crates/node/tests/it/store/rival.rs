@@ -108,7 +108,7 @@ async fn a_stand_by_ends_while_the_validator_runs_and_takes_over_when_it_is_gone
     for _ in 0..2 {
         let mut second = pair.start(true, usual).await.unwrap();
         let error = ended(&mut second).await;
-        assert!(matches!(error, RivalError::Signs(2..)), "{error}");
+        std::assert_matches!(error, RivalError::Signs(2..));
         let _ = second.node.shutdown().await;
     }
     goes_on(&first).await;
@@ -149,10 +149,7 @@ async fn whoever_learns_that_two_signed_ends_until_the_operator_has_looked() {
     let port = if second { pair.port } else { own.port() };
     let taken = std::net::TcpListener::bind((own.ip(), port)).unwrap();
     let failed = pair.start(second, again(Some(round))).await.err();
-    assert!(
-        matches!(failed, Some(NodeError::Listen { .. })),
-        "{failed:?}"
-    );
+    std::assert_matches!(failed, Some(NodeError::Listen { .. }));
     drop(taken);
     for wrong in [None, Some(Round(round.0 + 1))] {
         let refused = pair.start(second, again(wrong)).await.err();

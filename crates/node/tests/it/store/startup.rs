@@ -29,10 +29,7 @@ async fn a_directory_that_cannot_be_made_is_named() {
             panic!("{error:?}");
         };
         assert_eq!(path, directory);
-        assert!(
-            matches!(error, DiskError::Io { .. } | DiskError::AlreadyExists),
-            "{error:?}"
-        );
+        std::assert_matches!(error, DiskError::Io { .. } | DiskError::AlreadyExists);
     }
     assert_eq!(std::fs::read(&file).unwrap(), b"in the way");
 }
@@ -92,10 +89,7 @@ async fn a_loss_counts_also_if_the_start_that_was_told_of_it_fails() {
     asks("2 of 3 peers").await;
     let taken = TcpListener::bind(config.listen.peer).await.unwrap();
     let failed = start(&config, true).await.err();
-    assert!(
-        matches!(failed, Some(NodeError::Listen { .. })),
-        "{failed:?}"
-    );
+    std::assert_matches!(failed, Some(NodeError::Listen { .. }));
     drop(taken);
     asks("3 of 3 peers").await;
     let mark = std::fs::read_to_string(committee.directory.path().join("share.json.started"));
@@ -108,10 +102,7 @@ async fn keys_that_are_no_members_are_refused() {
     let stranger = Committee::new(11);
     let config = committee.lone_config(0, committee.data_dir(0));
     let error = refusal(config.clone(), stranger.secrets(0)).await;
-    assert!(
-        matches!(error, NodeError::Keys(KeyError::NotMember)),
-        "{error:?}"
-    );
+    std::assert_matches!(error, NodeError::Keys(KeyError::NotMember));
 
     let mixed = Secrets {
         identity: committee.secrets(0).identity,
@@ -120,14 +111,11 @@ async fn keys_that_are_no_members_are_refused() {
         passphrase: None,
     };
     let error = refusal(config, mixed).await;
-    assert!(
-        matches!(
-            error,
-            NodeError::Keys(KeyError::ForeignShare {
-                index: ValidatorIndex(0)
-            })
-        ),
-        "{error:?}"
+    std::assert_matches!(
+        error,
+        NodeError::Keys(KeyError::ForeignShare {
+            index: ValidatorIndex(0)
+        })
     );
     assert!(!committee.data_dir(0).exists());
 }

@@ -23,14 +23,11 @@ pub(super) const MISSED: u64 = 450;
 pub(super) async fn start_behind(committee: &Committee) {
     let mut seat = committee.start(3).await;
     let ended = seat.node.wait().await;
-    assert!(
-        matches!(
-            ended,
-            Some(NodeError::Behind {
-                height: Height(256..)
-            })
-        ),
-        "{ended:?}"
+    std::assert_matches!(
+        ended,
+        Some(NodeError::Behind {
+            height: Height(256..)
+        })
     );
     // Whatever else it met on the way down.
     let _ = seat.node.shutdown().await;

@@ -115,7 +115,7 @@ async fn what_goes_on_without_admission_is_verified_when_it_is_executed() {
     let answer = members[0].submit.clone().submit_transaction(request).await;
     let receipt = answer.unwrap().into_inner().outcome.unwrap().receipt;
     let outcome = Receipt::try_from(&receipt.unwrap()).unwrap().outcome;
-    assert!(matches!(outcome, Outcome::Applied { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Applied { .. });
     stop_all(members).await;
 }
 

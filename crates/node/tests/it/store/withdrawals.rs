@@ -114,7 +114,7 @@ async fn a_withdrawal_is_proved_after_pruning_and_by_who_joins() {
     tables.commit(batch.put(WITHDRAWALS, key, row)).unwrap();
     drop(tables);
     let fault = only_fault(verify(committee, &first).unwrap(), Part::Withdrawals);
-    assert!(matches!(fault, Fault::Withdrawal { number: 1 }), "{fault}");
+    std::assert_matches!(fault, Fault::Withdrawal { number: 1 });
 
     // While nobody gives the first certificate the history is not whole. Withdrawals do not wait for that.
     let give_from = |lowest| {

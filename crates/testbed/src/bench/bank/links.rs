@@ -160,12 +160,13 @@ mod tests {
         assert_eq!(&answer, b"two");
 
         link.set(State::Cut);
-        assert!(
-            matches!(stream.read(&mut answer).await, Ok(0) | Err(_)),
+        std::assert_matches!(
+            stream.read(&mut answer).await,
+            Ok(0) | Err(_),
             "a cut link breaks its connections"
         );
         let mut refused = TcpStream::connect(link.address()).await.unwrap();
-        assert!(matches!(refused.read(&mut answer).await, Ok(0) | Err(_)));
+        std::assert_matches!(refused.read(&mut answer).await, Ok(0) | Err(_));
         link.set(State::Good);
         let mut again = TcpStream::connect(link.address()).await.unwrap();
         again.write_all(b"six").await.unwrap();

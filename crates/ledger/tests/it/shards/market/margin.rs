@@ -80,7 +80,7 @@ fn one_payment_from_another_shard_ends_a_margin_call() {
         world.operate(&[vec![bought], fall.into(), vec![call]].concat()),
         [None; 4]
     );
-    assert!(matches!(world.on_market(0).status, Status::Called { .. }));
+    std::assert_matches!(world.on_market(0).status, Status::Called { .. });
 
     // What is on a payment shard came from the market.
     let leaves = world.send((MARKET, 0), (ONE, 2), amount(30_000), 2);

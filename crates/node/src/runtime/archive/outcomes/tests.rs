@@ -152,11 +152,11 @@ fn a_malformed_bucket_is_an_error() {
         batch.put(BUCKETS, Bucket::TOP.key(), junk);
         tables.commit(&batch).unwrap();
         let asked = places(&tables, &TransactionId([9; 32]));
-        assert!(matches!(asked, Err(NodeError::StoredOutcome)));
+        std::assert_matches!(asked, Err(NodeError::StoredOutcome));
         let new = vec![entry(&id(1), place(1, Standing::Applied))];
         let written = put(&tables, &mut Batch::new(), new, Height(0));
-        assert!(matches!(written, Err(NodeError::StoredOutcome)));
+        std::assert_matches!(written, Err(NodeError::StoredOutcome));
         let counted = count(&tables, Height(0));
-        assert!(matches!(counted, Err(NodeError::StoredOutcome)));
+        std::assert_matches!(counted, Err(NodeError::StoredOutcome));
     }
 }

@@ -53,10 +53,7 @@ async fn show_and_give_way(loss: &Loss, place: &Path, last: &Header) -> (Term, B
     let beacon = Beacon::saying(word.clone());
     let ended = tokio::time::timeout(PATIENCE, without_share(loss, place, &beacon)).await;
     let ended = ended.expect("it hears of them").err();
-    assert!(
-        matches!(ended, Some(NodeError::TermOver { epoch: EPOCH })),
-        "{ended:?}"
-    );
+    std::assert_matches!(ended, Some(NodeError::TermOver { epoch: EPOCH }));
     let term = std::fs::read(place.join("0/term")).unwrap();
     let term = Term::from_bytes(&term).unwrap();
     assert_eq!(term, word.term(shown));
@@ -108,10 +105,7 @@ async fn who_has_the_state_and_no_seat_hands_it_over() {
     let ended = stand_by(survivor.clone(), loss.shard.secrets(0));
     let ended = tokio::time::timeout(PATIENCE, ended).await;
     let ended = ended.expect("it hears of them").err();
-    assert!(
-        matches!(ended, Some(NodeError::TermOver { .. })),
-        "{ended:?}"
-    );
+    std::assert_matches!(ended, Some(NodeError::TermOver { .. }));
 
     // One member lists it, and the others have it all from that one.
     let mut configs = [0, 1, 2].map(|index| loss.heir(index));
