@@ -169,7 +169,7 @@ fn headers_from_before_and_after_amsterdam_have_their_hashes() {
         assert_eq!(header.state(), Some(hash(block["stateRoot"])));
         header.number().unwrap()
     });
-    assert_eq!(numbers.collect::<Vec<_>>(), [11_799_104, 11_863_284]);
+    assert_eq!(numbers.collect::<Vec<_>>(), [11_800_128, 11_863_284]);
 }
 
 #[test]

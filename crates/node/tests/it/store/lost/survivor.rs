@@ -165,10 +165,7 @@ async fn a_survivor_keeps_its_store_open_until_all_say_that_the_shard_goes_on() 
     let first = quorate_ledger::Ledger::genesis_header(&loss.shard.genesis).unwrap();
     let word = loss.word_for(Epoch(0), &first, &loss.shard);
     let (ahead, behind) = (Beacon::stopping(word.clone()), Beacon::saying(word));
-    let is_free = || {
-        let tables = std::fs::File::open(place.path().join("0/tables.redb")).unwrap();
-        tables.try_lock().is_ok()
-    };
+    let is_free = || !database::in_use(&place.path().join("0")).unwrap();
     let watch = async {
         ahead.until_shown().await;
         let answered = || async {
@@ -199,8 +196,7 @@ async fn a_store_that_stands_at_a_turn_is_shown_and_handed_over() {
     assert_eq!(term.committee.start().height.0, end);
 
     // An operator's command has the tables when it starts again.
-    let tables = std::fs::File::open(place.path().join("0/tables.redb")).unwrap();
-    tables.lock().unwrap();
+    let tables = redb::Database::open(place.path().join("0/tables.redb")).unwrap();
     let command = async move {
         tokio::time::sleep(Duration::from_millis(500)).await;
         drop(tables);
