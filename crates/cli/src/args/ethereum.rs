@@ -83,7 +83,7 @@ pub(crate) struct EthereumWithdrawArgs {
     /// Whom the vault pays: 0x and 40 hexadecimal digits. Where they are in both cases, the address's checksum must be right.
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
     pub(crate) to: EthereumAddress,
-    /// The asset, of those that the vault lists: it cannot pay others.
+    /// The asset, of those that the vault lists: any other is debited and lost, unless --execution refuses it.
     #[arg(long, default_value = "0", value_parser = asset_id)]
     pub(crate) asset: AssetId,
     /// An execution node of Ethereum's, which is asked first whether the vault is open for this chain, lists the asset, and holds
