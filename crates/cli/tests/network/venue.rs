@@ -68,7 +68,7 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     pinned.after_a_loss(&beacon, &unheard).await;
     // The committee has another key by now.
     assert!(explorer.network().contains(r#""pin":{"network""#));
-    Explorer::refuses_another_shard_s_genesis(&market);
+    Explorer::refuses_another_shard(&market, &beacon);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -164,13 +164,18 @@ impl Explorer {
         Self { child, address }
     }
 
-    fn refuses_another_shard_s_genesis(committee: &Committee) {
-        let (endpoint, other) = (committee.public(0), Committee::lay_out());
-        let genesis = other.path("genesis.json").display().to_string();
-        let mixed = finished(&["explore", "--endpoint", &endpoint, "--genesis", &genesis]);
-        let error = String::from_utf8_lossy(&mixed.stderr);
-        assert_eq!(mixed.status.code(), Some(5), "{error}");
-        assert!(error.contains("answers for shard 1"), "{error}");
+    /// Of the same network, whose genesis knows that shard's key.
+    fn refuses_another_shard(committee: &Committee, other: &Committee) {
+        let mut command = quorate(&["explore", "--endpoint", &other.public(0), "--genesis"]);
+        command.arg(committee.path("genesis.json"));
+        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+        let served = BufReader::new(child.stdout.take().unwrap()).lines().next();
+        if let Some(told) = served {
+            child.kill().unwrap();
+            child.wait().unwrap();
+            panic!("it serves a page: {told:?}");
+        }
+        assert_eq!(child.wait().unwrap().code(), Some(5));
     }
 
     /// What a page is told when it is loaded.
