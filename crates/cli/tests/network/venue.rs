@@ -168,14 +168,18 @@ impl Explorer {
     fn refuses_another_shard(committee: &Committee, other: &Committee) {
         let mut command = quorate(&["explore", "--endpoint", &other.public(0), "--genesis"]);
         command.arg(committee.path("genesis.json"));
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+        command.stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = command.spawn().unwrap();
         let served = BufReader::new(child.stdout.take().unwrap()).lines().next();
         if let Some(told) = served {
             child.kill().unwrap();
             child.wait().unwrap();
             panic!("it serves a page: {told:?}");
         }
-        assert_eq!(child.wait().unwrap().code(), Some(5));
+        let output = child.wait_with_output().unwrap();
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(5), "{error}");
+        assert!(error.contains("answers for shard 0"), "{error}");
     }
 
     /// What a page is told when it is loaded.
