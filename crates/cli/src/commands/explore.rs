@@ -1,6 +1,7 @@
 //! `quorate explore`: a page whose browser verifies what it shows. This program only hands it files of a validator.
 
 use std::net::Ipv4Addr;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -16,8 +17,9 @@ use quorate_console::output;
 use quorate_console::pin::Pin;
 use quorate_files::genesis_file;
 use quorate_node::api::{ProofSource, proof_routes};
+use quorate_rpc::common::v1::ServiceInfo;
 use quorate_rpc::ledger::v1::GetProofRequest;
-use quorate_types::ShardId;
+use quorate_types::{Genesis, ShardId};
 use serde::Serialize;
 use tokio::net::TcpListener;
 use tonic::Status;
@@ -115,7 +117,9 @@ impl ProofSource for Validator {
 pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let genesis = genesis_file::read(&args.genesis).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
-    let shard = ShardId(client.info().await?.shard.unwrap_or_default());
+    let info = client.info().await?;
+    let shard = ShardId(info.shard.unwrap_or_default());
+    require_network(&genesis, &args.genesis, endpoint, &info)?;
     // The beacon's genesis is no shard's more than another's, and the page says which one it shows.
     if shard != genesis.shard && genesis.beacon.is_none() {
         let error = anyhow!(
@@ -150,7 +154,7 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
     let mut routes = page(Arc::new(networks));
     routes = routes.merge(proof_routes(Arc::new(Validator(client))));
     if let Some(beacon) = &args.beacon {
-        let beacon = Client::connect_by(beacon, "--beacon URL").await?;
+        let beacon = reach_beacon(&genesis, &args.genesis, beacon).await?;
         routes = routes.nest(BEACON, proof_routes(Arc::new(Validator(beacon))));
     }
 
@@ -169,6 +173,43 @@ pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result
         let _ = tokio::signal::ctrl_c().await;
     });
     served.await.or_fail(Kind::Other)
+}
+
+/// The page would refuse all that another chain's validator says, and so make a mix-up look like a lie.
+fn require_network(
+    genesis: &Genesis,
+    path: &Path,
+    endpoint: &str,
+    info: &ServiceInfo,
+) -> Result<(), Failure> {
+    let shard = ShardId(info.shard.unwrap_or_default());
+    let network = genesis.network.as_ref();
+    let chain = network.map_or_else(|| genesis.chain_id(), |network| network.chain_of(shard));
+    if info.chain_id[..] == chain.0 {
+        return Ok(());
+    }
+    let error = anyhow!(
+        "{endpoint} is a validator of another chain than that of {}",
+        path.display()
+    );
+    let advice = "Are both of the chain that you mean? $QUORATE_GENESIS or $QUORATE_ENDPOINT may be left from another one.";
+    Err(Failure::new(Kind::Unverified, error).advise(advice.to_owned()))
+}
+
+/// The validator that `--beacon` names.
+async fn reach_beacon(genesis: &Genesis, path: &Path, endpoint: &str) -> Result<Client, Failure> {
+    let client = Client::connect_by(endpoint, "--beacon URL").await?;
+    let info = client.info().await?;
+    require_network(genesis, path, endpoint, &info)?;
+    match ShardId(info.shard.unwrap_or_default()) {
+        ShardId::BEACON => Ok(client),
+        shard => {
+            let error = anyhow!(
+                "{endpoint} answers for shard {shard}: --beacon takes a validator of the beacon"
+            );
+            Err(Failure::new(Kind::Unverified, error))
+        }
+    }
 }
 
 fn page(networks: Arc<Networks>) -> Router {

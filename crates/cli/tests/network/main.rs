@@ -17,6 +17,7 @@ mod devnet;
 mod doctor;
 mod epochs;
 mod ethereum;
+mod explorer;
 mod feeder;
 mod forger;
 mod fork;

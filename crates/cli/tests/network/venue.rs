@@ -1,9 +1,7 @@
 //! A venue on a market that validators run.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 
 use futures_util::future::join_all;
 use nix::sys::signal::{Signal, kill};
@@ -16,6 +14,7 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use crate::committee::{Committee, finished, quorate, telling, until};
+use crate::explorer::Explorer;
 use crate::invented::certificates;
 use crate::layout::UNHURRIED;
 use crate::pinned::Pinned;
@@ -68,7 +67,15 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     pinned.after_a_loss(&beacon, &unheard).await;
     // The committee has another key by now.
     assert!(explorer.network().contains(r#""pin":{"network""#));
-    Explorer::refuses_another_shard(&market, &beacon);
+    let genesis = market.path("genesis.json");
+    let error = Explorer::refusal(&genesis, &["--endpoint", &beacon.public(0)]);
+    assert!(error.contains("answers for shard 0"), "{error}");
+    let own = market.public(0);
+    let error = Explorer::refusal(&genesis, &["--endpoint", &own, "--beacon", &own]);
+    assert!(
+        error.contains("--beacon takes a validator of the beacon"),
+        "{error}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -145,59 +152,6 @@ async fn another_genesis_leaves_nothing_behind(market: &Committee) {
     let error = started_in_vain(market, 3).await;
     assert!(error.contains("a validator of another chain"), "{error}");
     assert!(!data.exists());
-}
-
-/// `quorate explore` on a committee's first validator.
-struct Explorer {
-    child: Child,
-    address: String,
-}
-
-impl Explorer {
-    fn start(committee: &Committee) -> Self {
-        let mut command = quorate(&["explore", "--endpoint", &committee.public(0), "--genesis"]);
-        command.arg(committee.path("genesis.json"));
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let mut lines = BufReader::new(child.stdout.as_mut().unwrap()).lines();
-        let told = lines.next().unwrap().unwrap();
-        let address = told.split('/').nth(2).unwrap().to_owned();
-        Self { child, address }
-    }
-
-    /// Of the same network, whose genesis knows that shard's key.
-    fn refuses_another_shard(committee: &Committee, other: &Committee) {
-        let mut command = quorate(&["explore", "--endpoint", &other.public(0), "--genesis"]);
-        command.arg(committee.path("genesis.json"));
-        command.stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn().unwrap();
-        let served = BufReader::new(child.stdout.take().unwrap()).lines().next();
-        if let Some(told) = served {
-            child.kill().unwrap();
-            child.wait().unwrap();
-            panic!("it serves a page: {told:?}");
-        }
-        let output = child.wait_with_output().unwrap();
-        let error = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(5), "{error}");
-        assert!(error.contains("answers for shard 0"), "{error}");
-    }
-
-    /// What a page is told when it is loaded.
-    fn network(&self) -> String {
-        let mut answer = String::new();
-        let mut page = TcpStream::connect(&self.address).unwrap();
-        page.write_all(b"GET /network.json HTTP/1.0\r\n\r\n")
-            .unwrap();
-        page.read_to_string(&mut answer).unwrap();
-        answer
-    }
-}
-
-impl Drop for Explorer {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
 }
 
 fn what_is_void_is_told_apart(market: &Committee, unheard: &str) {
