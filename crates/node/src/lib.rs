@@ -23,6 +23,6 @@ pub mod time;
 
 pub use runtime::database;
 pub use runtime::{
-    Addresses, Node, NodeError, Ports, RivalError, StartOptions, complete_peers, sitting,
+    Addresses, Node, NodeError, Ports, RivalError, Stage, StartOptions, complete_peers, sitting,
     turned_at, two_faced,
 };

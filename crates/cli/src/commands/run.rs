@@ -8,7 +8,7 @@ use quorate_crypto::ShareSecret;
 use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_node::share;
-use quorate_node::{Node, NodeError, Ports, StartOptions};
+use quorate_node::{Node, NodeError, Ports, Stage, StartOptions};
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
 use quorate_types::{Epoch, Round};
@@ -197,12 +197,13 @@ async fn run_once(
     stop: &mut Stop,
     supervisor: &mut Supervisor,
 ) -> Result<End, Failure> {
-    let starting = Node::start_at(config.clone(), secrets, how, std::mem::take(ports));
+    let stage = Stage::default();
+    let starting = Node::start_at(config.clone(), secrets, how, std::mem::take(ports), &stage);
     // Joining may wait long for peers; what it has fetched by then is kept, and so is what waits for a block.
     let started = tokio::select! {
         started = starting => started,
         reason = stop.asked() => return Ok(End::Asked(reason)),
-        never = supervisor.starting() => match never {},
+        never = supervisor.starting(&stage) => match never {},
     };
     match started {
         Err(NodeError::Left { .. }) => return Ok(End::Left),

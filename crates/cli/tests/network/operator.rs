@@ -1,14 +1,14 @@
 //! How operators and their supervisors reach a validator: a socket of its own, and systemd's.
 
 use std::os::unix::fs::PermissionsExt;
-use std::os::unix::net::UnixDatagram;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
 
-use crate::committee::{Committee, ended, finished, quorate, until};
+use crate::committee::{Committee, ended, finished, until};
+use crate::systemd::Systemd;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_come_by_a_socket_and_systemd_is_told() {
@@ -20,22 +20,9 @@ async fn operators_come_by_a_socket_and_systemd_is_told() {
     let url = format!("unix:{}", socket.display());
     let status = || finished(&["status", "--ready", "--admin", &url]);
 
-    let notified = committee.path("notified");
-    let systemd = UnixDatagram::bind(&notified).unwrap();
-    systemd.set_nonblocking(true).unwrap();
-    let mut heard = Vec::new();
-    let mut hears = |what: &str| {
-        let mut buffer = [0; 512];
-        while let Ok(length) = systemd.recv(&mut buffer) {
-            heard.push(String::from_utf8(buffer[..length].to_vec()).unwrap());
-        }
-        heard.iter().any(|state| state.contains(what))
-    };
-    let start = |committee: &mut Committee| {
-        let mut command = quorate(&["run"]);
-        command.env("NOTIFY_SOCKET", &notified);
-        committee.spawn(0, command);
-    };
+    let systemd = Systemd::at(committee.path("notified"));
+    let hears = |what: &str| systemd.has_heard(what);
+    let start = |committee: &mut Committee| committee.spawn(0, systemd.runs(&[]));
     start(&mut committee);
     until("a word", String::new, async || {
         hears("waits for 2 of 3 peers")

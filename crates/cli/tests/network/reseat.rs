@@ -31,7 +31,7 @@ pub(crate) async fn epoch(committee: &Committee, index: usize) -> Option<u64> {
 }
 
 /// The operators of the first three members ask for fresh shares.
-fn name_the_same(committee: &Committee) {
+pub(crate) fn name_the_same(committee: &Committee) {
     let endpoint = committee.public(0);
     for index in 0..3 {
         let identity = format!("validator-{index}/identity.json");
@@ -42,7 +42,7 @@ fn name_the_same(committee: &Committee) {
     }
 }
 
-async fn until_in_epoch(committee: &Committee, indices: &[usize], wanted: u64) {
+pub(crate) async fn until_in_epoch(committee: &Committee, indices: &[usize], wanted: u64) {
     for &index in indices {
         let story = || committee.log(index);
         until("a term", story, async || {
@@ -80,7 +80,7 @@ fn change_passphrase(committee: &mut Committee) {
 }
 
 /// Waits for a line in what the last validator has said since it lost its disk.
-async fn until_said(committee: &Committee, line: &str) {
+pub(crate) async fn until_said(committee: &Committee, line: &str) {
     let story = || committee.log(3);
     until(line, story, async || story().contains(line)).await;
 }

@@ -171,6 +171,9 @@ impl<V: LedgerView> LedgerService for LedgerApi<V> {
                     report: found.report.to_bytes().into(),
                 })
                 .collect(),
+            absent_ms: (self.view.absences().iter())
+                .map(|absence| u64::try_from(absence.as_millis()).unwrap_or(u64::MAX))
+                .collect(),
         }))
     }
 

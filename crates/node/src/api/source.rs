@@ -259,6 +259,11 @@ pub trait LedgerView: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// For how long each sitting member has been out of touch; zero if it is not.
+    fn absences(&self) -> Vec<Duration> {
+        Vec::new()
+    }
+
     /// Who of the sitting committee consents to a next one, where members are asked.
     fn sitting(&self) -> Option<Sitting> {
         None

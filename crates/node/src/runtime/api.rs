@@ -5,6 +5,8 @@ mod peers;
 mod sync;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use quorate_beacon::Report;
 use quorate_ledger::duties;
@@ -12,7 +14,8 @@ use quorate_ledger::duties::record::{Ceremony, Progress};
 use quorate_sync::Term;
 use quorate_types::{
     AccountId, Certificate, Consent, Epoch, EpochProof, Execution, Header, Height, MerkleProof,
-    Outcome, Receipt, RulesNumber, Sitting, StateKey, Subtrees, TransactionId,
+    Outcome, Receipt, RulesNumber, Sitting, StateKey, Subtrees, Timestamp, TransactionId,
+    ValidatorIndex,
 };
 use tokio::sync::{Notify, watch};
 
@@ -139,6 +142,18 @@ impl LedgerView for Service {
 
     fn known_rules(&self) -> Vec<Option<RulesNumber>> {
         self.shared.knowledge.members()
+    }
+
+    fn absences(&self) -> Vec<Duration> {
+        let shared = &self.shared;
+        let absence = |member: ValidatorIndex| {
+            if member == shared.me || shared.connected[member.position()].load(Ordering::Relaxed) {
+                return Duration::ZERO;
+            }
+            let heard = Timestamp(shared.heard[member.position()].load(Ordering::Relaxed));
+            Duration::from_micros(shared.now().micros_since(heard)).max(Duration::from_millis(1))
+        };
+        shared.committee.indices().map(absence).collect()
     }
 
     fn sitting(&self) -> Option<Sitting> {

@@ -200,7 +200,7 @@ impl Dealer {
         let keys = self.keys_for(progress.epoch);
         match owed(&state, &own, &keys) {
             None => Ok(()),
-            Some(Owed::Enrol { epoch, .. }) => self.enrol(epoch, &progress),
+            Some(Owed::Enrol { epoch, .. }) => self.enrol(epoch, &progress, &keys),
             Some(Owed::Deal { case, part }) => self.deal(Said::Dealt, &case, part, progress.height),
             Some(Owed::Ready {
                 case,
@@ -233,7 +233,18 @@ impl Dealer {
     }
 
     #[inline]
-    fn enrol(&mut self, epoch: Epoch, progress: &Progress) -> Result<(), NodeError> {
+    fn enrol(
+        &mut self,
+        epoch: Epoch,
+        progress: &Progress,
+        keys: &[EncryptionKey],
+    ) -> Result<(), NodeError> {
+        let own = self.identity.public();
+        let mut enrolled = progress.enrolled.0.iter();
+        let known = enrolled.find(|known| known.seat.identity == own);
+        // A ceremony could begin with that key at any moment.
+        let is_displaced =
+            known.is_some_and(|it| !it.spent && !keys.contains(&it.seat.encryption_key));
         let start = self.shared.committee.start().height;
         let named = |sitter: &Sitter| {
             let named = sitter.named.as_ref();
@@ -242,18 +253,21 @@ impl Dealer {
         let early = progress.height.0 < start.0.saturating_add(ENROL_AFTER)
             && self.shared.now() < ENROL_AFTER_RUNNING
             && !progress.sitting.iter().any(named);
-        if early || self.is_on_its_way(Said::Enrolled, progress.height) {
+        if (early && !is_displaced) || self.is_on_its_way(Said::Enrolled, progress.height) {
             return Ok(());
         }
-        let own = self.identity.public();
-        let mut enrolled = progress.enrolled.0.iter();
+        if is_displaced {
+            tracing::warn!(
+                "this validator is enrolled with a key that it does not have, and enrols again. Unless it has lost its data directory, \
+                 a copy of it has run elsewhere: end that one"
+            );
+        }
         let applicant = Applicant {
             chain: self.shared.committee.chain(),
             identity: &self.identity,
             address: address_of(&self.shared.config, &own),
             kept: &self.kept,
         };
-        let known = enrolled.find(|known| known.seat.identity == own);
         let duty = applicant.enrol(epoch, known, &mut generator())?;
         self.keys = None;
         self.say(Said::Enrolled, progress.height, std::iter::once(duty));

@@ -2,6 +2,7 @@
 //! or a member that has lost its keys.
 
 use std::path::Path;
+use std::time::Duration;
 
 use quorate_crypto::IdentitySecret;
 use quorate_files::address::check_reachable;
@@ -34,6 +35,12 @@ const STILL_MAX: u32 = 10;
 /// How many failures in a row are told of, for each validator that is asked: a liar has ever new reasons.
 const REASONS_MAX: usize = 8;
 
+/// How long a member must have been out of touch before a process without its share enrols in its place: it may just be restarting.
+const GONE_AFTER: Duration = Duration::from_secs(10);
+
+/// What a copy of a validator that runs is told.
+const RIVAL: &str = "another process has this validator's seat: this one does not enrol while that one runs. End whichever of \
+                     the two is not meant to run";
 /// What to see to while nobody has answered for this chain.
 const WHERE: &str = "`enrol_at`, or `shards`, must name the public listener of a member of this genesis file's chain";
 
@@ -118,7 +125,10 @@ impl<'a> Newcomer<'a> {
             Ok((term, story)) => {
                 self.failed = 0;
                 self.told.clear();
-                shown.tell(&story);
+                match story.as_str() {
+                    RIVAL => shown.warn(RIVAL),
+                    story => shown.tell(story),
+                }
                 if self.still.1 >= STILL_MAX {
                     self.channels.rotate_left(1);
                     self.still.1 = 0;
@@ -193,11 +203,24 @@ impl<'a> Newcomer<'a> {
         };
         self.still = (progress.height, times);
         let own = self.identity.public();
-        let sits = progress.sitting.iter().any(|sitter| sitter.identity == own);
+        let seat = progress.sitting.iter().position(|it| it.identity == own);
+        let sits = seat.is_some();
         if !sits && !progress.is_expected(&own) {
             return Ok((None, self.waits_for()));
         }
         let proved = term.map_or(self.genesis.epoch, |term| term.committee.epoch());
+        // At a turn the absences may be of other members than those who sit.
+        let seat = seat.filter(|_| proved.0.checked_add(1) == Some(progress.epoch.0));
+        let absence = seat.and_then(|seat| answer.absent_ms.get(seat));
+        match absence.map(|absence| Duration::from_millis(*absence)) {
+            Some(Duration::ZERO) => return Ok((None, RIVAL.into())),
+            Some(absence) if absence < GONE_AFTER && self.is_lost => {
+                let story =
+                    "waits some seconds, to see that no other process has this validator's seat";
+                return Ok((None, story.into()));
+            }
+            _ => {}
+        }
         Ok((None, self.enrol(&progress, proved, sits).await?.into()))
     }
 

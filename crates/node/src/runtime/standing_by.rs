@@ -13,6 +13,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::listen::{serve_metrics, serve_while_starting};
+use super::stage::Stage;
 use crate::api::StartingApi;
 use crate::net::ClientListener;
 
@@ -39,9 +40,15 @@ pub(crate) struct StandingBy {
 
 impl StandingBy {
     /// Listens where it can: the addresses may be those of the validator whose place this one is to take.
-    pub(crate) async fn begin(config: &Config, chain: ChainId, identity: IdentityKey) -> Self {
+    pub(crate) async fn begin(
+        config: &Config,
+        chain: ChainId,
+        identity: IdentityKey,
+        stage: &Stage,
+    ) -> Self {
         let seat = "waits for a committee that has this validator".to_owned();
         let (shown, story) = watch::channel(seat.clone());
+        stage.follow("stands by", story.clone());
         let (stop, stop_requested) = (CancellationToken::new(), Arc::new(Notify::new()));
         let mut servers = Vec::new();
         let address = &config.listen.admin;
@@ -91,8 +98,12 @@ impl StandingBy {
 
     /// As [`StandingBy::tell`], of what the operator must put right.
     pub(crate) fn warn(&self, story: &str) {
-        tracing::warn!("{story}");
-        self.change(|stories| story.clone_into(&mut stories.seat));
+        self.change(|stories| {
+            if stories.seat != story {
+                tracing::warn!("{story}");
+            }
+            story.clone_into(&mut stories.seat);
+        });
     }
 
     /// How it stands with a shard that is lost, while it is.

@@ -33,6 +33,7 @@ use super::randomness::Randomness;
 use super::rival::Rival;
 use super::room::Room;
 use super::shared::{Channels, EXECUTION_QUEUE, JOURNAL_QUEUE, Parts, Shared};
+use super::stage::Stage;
 use super::store::{Disks, Owner};
 use super::sync::{Lag, Points};
 use super::workers::Workers;
@@ -74,10 +75,17 @@ impl Node {
         secrets: Secrets,
         how: StartOptions,
     ) -> Result<Self, NodeError> {
-        Box::pin(Self::start_at(config, secrets, how, Ports::default())).await
+        Box::pin(Self::start_at(
+            config,
+            secrets,
+            how,
+            Ports::default(),
+            &Stage::default(),
+        ))
+        .await
     }
 
-    /// As [`Node::start_how`], at the ports that the node before has kept open.
+    /// As [`Node::start_how`], at the ports that the node before has kept open. `stage` tells meanwhile what it waits for.
     ///
     /// # Errors
     /// [`NodeError`]: nothing was left running.
@@ -86,12 +94,13 @@ impl Node {
         secrets: Secrets,
         how: StartOptions,
         mut ports: Ports,
+        stage: &Stage,
     ) -> Result<Self, NodeError> {
         let mut told = false;
         loop {
             let (config, secrets) = (config.clone(), secrets.duplicate());
             let ports = std::mem::take(&mut ports);
-            match Box::pin(Self::start_with(config, secrets, None, how, ports)).await {
+            match Box::pin(Self::start_with(config, secrets, None, how, ports, stage)).await {
                 Err(error) if error.passes() => {
                     if !std::mem::replace(&mut told, true) {
                         tracing::error!("{error}: the validator starts as soon as that has passed");
@@ -125,6 +134,7 @@ impl Node {
             Some(disks),
             how,
             Ports::default(),
+            &Stage::default(),
         ))
         .await
     }
@@ -135,12 +145,13 @@ impl Node {
         disks: Option<Disks>,
         how: StartOptions,
         mut ports: Ports,
+        stage: &Stage,
     ) -> Result<Self, NodeError> {
         open_files::raise();
         let genesis = quorate_files::genesis_file::read(&config.genesis)
             .map_err(|error| NodeError::GenesisFile(Box::new(error)))?;
         let (mut config, mut secrets) = (config, secrets);
-        let seat = Seat::take(&mut config, &genesis, &mut secrets, how, &mut ports);
+        let seat = Seat::take(&mut config, &genesis, &mut secrets, how, &mut ports, stage);
         let seat = Box::pin(seat).await?;
         let (committee, me) = (seat.committee.clone(), seat.me);
         let secrets = secrets.for_member(&committee.members()[me.position()], &mut config);
@@ -187,6 +198,7 @@ impl Node {
             survivors: if is_refounded { &guests } else { &[] },
             listeners: &listeners,
             metrics: &metrics,
+            stage,
         };
         let Entered {
             mut restored,

@@ -15,6 +15,7 @@ use crate::runtime::archive::{Archive, Restored};
 use crate::runtime::error::NodeError;
 use crate::runtime::founding::{Founder, look_now_and_then, until_replaced};
 use crate::runtime::listen::Listeners;
+use crate::runtime::stage::Stage;
 use crate::runtime::store::Store;
 use crate::runtime::term::{self, Begun};
 use crate::runtime::{blocks, forgetting, recovery, rival, sync};
@@ -59,6 +60,7 @@ pub(super) struct Entry<'a> {
     pub(super) survivors: &'a [(ValidatorIndex, Channel)],
     pub(super) listeners: &'a Listeners,
     pub(super) metrics: &'a Metrics,
+    pub(super) stage: &'a Stage,
 }
 
 /// A store in its term.
@@ -167,7 +169,7 @@ impl Entry<'_> {
         } = self;
         let (committee, me) = (&seat.committee, seat.me);
         let own = &committee.members()[me.position()].identity;
-        let shown = sync::Shown::new(genesis.chain_id(), *own);
+        let shown = sync::Shown::new(genesis.chain_id(), *own, self.stage);
         let join = sync::Join {
             me,
             genesis,

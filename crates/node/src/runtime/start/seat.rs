@@ -12,6 +12,7 @@ use crate::runtime::error::NodeError;
 use crate::runtime::forgetting::Needed;
 use crate::runtime::ports::Ports;
 use crate::runtime::seats::{self, Lack};
+use crate::runtime::stage::Stage;
 use crate::runtime::term::{self, present};
 use crate::runtime::{forgetting, rival};
 use crate::started::{self, Runner};
@@ -34,6 +35,7 @@ impl Seat {
         secrets: &mut Secrets,
         how: StartOptions,
         ports: &mut Ports,
+        stage: &Stage,
     ) -> Result<Self, NodeError> {
         let had_rival = rival::check(&config.data_dir, how.only_one)?;
         let (mut committee, mut term) = present(&config.data_dir, genesis)?;
@@ -73,7 +75,7 @@ impl Seat {
             let again = matches!(lack, Some(Lack::Untold | Lack::Unheard));
             if again || (waits && !may_sit) {
                 let known = (&committee, term.as_ref());
-                let found = term::stand_by(config, genesis, known, secrets, how, again);
+                let found = term::stand_by(config, genesis, known, secrets, how, again, stage);
                 let found = found.await?;
                 (committee, term) = (found.committee.clone(), Some(found));
                 complete_peers(config, &committee);

@@ -11,6 +11,7 @@ use super::super::error::NodeError;
 use super::super::listen::{Listeners, serve_metrics, serve_while_starting};
 use crate::api::StartingApi;
 use crate::metrics::Metrics;
+use crate::runtime::stage::Stage;
 
 /// How joining stands, for people.
 pub(crate) struct Shown {
@@ -20,11 +21,13 @@ pub(crate) struct Shown {
 }
 
 impl Shown {
-    pub(crate) fn new(chain: ChainId, identity: IdentityKey) -> Self {
+    pub(crate) fn new(chain: ChainId, identity: IdentityKey, stage: &Stage) -> Self {
+        let story = watch::Sender::new("asks its peers for their newest state".into());
+        stage.follow("joins by state sync", story.subscribe());
         Self {
             chain,
             identity,
-            story: watch::Sender::new("asks its peers for their newest state".into()),
+            story,
         }
     }
 

@@ -21,6 +21,7 @@ use super::super::error::NodeError;
 use super::super::founding::{Founder, look_now_and_then};
 use super::super::newcomer::Newcomer;
 use super::super::seats::{kept, may_sit};
+use super::super::stage::Stage;
 use super::super::standing_by::{StandingBy, warn_of_taken};
 use super::super::sync::{Client, client};
 use super::showing::Showing;
@@ -45,6 +46,7 @@ pub(crate) async fn stand_by(
     secrets: &Secrets,
     how: StartOptions,
     again: bool,
+    stage: &Stage,
 ) -> Result<Term, NodeError> {
     let word = Word::spread(config, genesis, term, secrets).await?;
     let mut asked = peers(&config.peers, genesis, secrets)?;
@@ -55,7 +57,7 @@ pub(crate) async fn stand_by(
     let kept = kept(config, secrets);
     let mut newcomer = Newcomer::new(config, genesis, term, secrets, how.lost_disk)?;
     let own = secrets.identity.public();
-    let shown = StandingBy::begin(config, genesis.chain_id(), own).await;
+    let shown = StandingBy::begin(config, genesis.chain_id(), own, stage).await;
     shown.tell_of_survivor(word.story());
     warn_of_taken(&config.listen, word.listens());
     shown.note_seat(committee.index_of(&own).is_some());
