@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 use quorate_console::change::progress;
 use quorate_console::client::Client;
@@ -54,6 +55,7 @@ async fn an_old_copy_does_not_take_the_next_share_of_a_validator() {
     let is_shown = async || systemd.has_heard(&status);
     until("its refusal", || copy.log(3), is_shown).await;
     // At a turn all members hang up for a moment.
+    let last_seen = Instant::now();
     name_the_same(&committee);
     until_in_epoch(&committee, &ALL, 2).await;
     committee.kill(3);
@@ -61,6 +63,10 @@ async fn an_old_copy_does_not_take_the_next_share_of_a_validator() {
 
     // A validator that stays away may be lost. This one comes back, and does not wait for a turn to put its own key there.
     until_said(&copy, "enrolled for the next committee").await;
+    assert!(
+        last_seen.elapsed() >= Duration::from_secs(10),
+        "it may just restart"
+    );
     let own = identity(&committee.path("validator-3/identity.json"));
     let client = Client::connect(&committee.public(0)).await.unwrap();
     let key = async || {
