@@ -240,7 +240,8 @@ impl Trust {
 }
 
 /// For people: a chain of a network.
-pub(crate) fn chain_name(shard: ShardId) -> String {
+#[must_use]
+pub fn chain_name(shard: ShardId) -> String {
     match shard {
         ShardId::BEACON => "the beacon".to_owned(),
         shard => format!("shard {shard}"),

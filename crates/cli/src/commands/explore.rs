@@ -15,6 +15,7 @@ use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
 use quorate_console::pin::Pin;
+use quorate_console::trust::chain_name;
 use quorate_files::genesis_file;
 use quorate_node::api::{ProofSource, proof_routes};
 use quorate_rpc::common::v1::ServiceInfo;
@@ -117,15 +118,14 @@ impl ProofSource for Validator {
 pub(crate) async fn run(args: ExploreArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let genesis = genesis_file::read(&args.genesis).or_fail(Kind::File)?;
     let client = Client::connect(endpoint).await?;
-    let info = client.info().await?;
-    let shard = ShardId(info.shard.unwrap_or_default());
-    require_network(&genesis, &args.genesis, endpoint, &info)?;
+    let shard = require_network(&genesis, &args.genesis, endpoint, &client.info().await?)?;
     // The beacon's genesis is no shard's more than another's, and the page says which one it shows.
     if shard != genesis.shard && genesis.beacon.is_none() {
         let error = anyhow!(
-            "{endpoint} answers for shard {shard}, and {} is for shard {}: give the genesis file and an endpoint of the same one",
+            "{endpoint} answers for {}, and {} is for {}: give the genesis file and an endpoint of the same one",
+            chain_name(shard),
             args.genesis.display(),
-            genesis.shard
+            chain_name(genesis.shard)
         );
         return Err(Failure::new(Kind::Unverified, error));
     }
@@ -181,27 +181,25 @@ fn require_network(
     path: &Path,
     endpoint: &str,
     info: &ServiceInfo,
-) -> Result<(), Failure> {
+) -> Result<ShardId, Failure> {
     let shard = ShardId(info.shard.unwrap_or_default());
     let network = genesis.network.as_ref();
     let chain = network.map_or_else(|| genesis.chain_id(), |network| network.chain_of(shard));
     if info.chain_id[..] == chain.0 {
-        return Ok(());
+        return Ok(shard);
     }
     let error = anyhow!(
-        "{endpoint} is a validator of another chain than that of {}",
+        "{endpoint} is a validator of another chain than that of {}: correct one of the two",
         path.display()
     );
-    let advice = "Are both of the chain that you mean? $QUORATE_GENESIS or $QUORATE_ENDPOINT may be left from another one.";
-    Err(Failure::new(Kind::Unverified, error).advise(advice.to_owned()))
+    Err(Failure::new(Kind::Unverified, error))
 }
 
 /// The validator that `--beacon` names.
 async fn reach_beacon(genesis: &Genesis, path: &Path, endpoint: &str) -> Result<Client, Failure> {
     let client = Client::connect_by(endpoint, "--beacon URL").await?;
-    let info = client.info().await?;
-    require_network(genesis, path, endpoint, &info)?;
-    match ShardId(info.shard.unwrap_or_default()) {
+    let named = format!("--beacon {endpoint}");
+    match require_network(genesis, path, &named, &client.info().await?)? {
         ShardId::BEACON => Ok(client),
         shard => {
             let error = anyhow!(

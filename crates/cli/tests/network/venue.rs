@@ -69,7 +69,7 @@ async fn what_a_venue_has_matched_ends_as_reported_through_a_loss_a_crash_of_the
     assert!(explorer.network().contains(r#""pin":{"network""#));
     let genesis = market.path("genesis.json");
     let error = Explorer::refusal(&genesis, &["--endpoint", &beacon.public(0)]);
-    assert!(error.contains("answers for shard 0"), "{error}");
+    assert!(error.contains("answers for the beacon"), "{error}");
     let own = market.public(0);
     let error = Explorer::refusal(&genesis, &["--endpoint", &own, "--beacon", &own]);
     assert!(
