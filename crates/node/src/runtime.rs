@@ -74,6 +74,7 @@ pub(crate) use self::store::lacks_log;
 pub use addresses::complete_peers;
 pub use error::NodeError;
 pub use evidence::two_faced;
+pub use newcomer::SEAT_TAKEN;
 pub use ports::Ports;
 pub use rival::RivalError;
 pub use stage::Stage;

@@ -22,8 +22,8 @@ use crate::log;
 use crate::supervisor::Supervisor;
 
 const OTHER_SHARE: &str = "After a turn by hand, name the new share as next_share_keystore. `quorate doctor` says whose share this is";
-pub(crate) const IF_LOST: &str = "If the committee has changed by itself and this copy missed it, the share is lost: set `enrol_at`, start with \
-                                  --lost-disk, and the next turn gives it another";
+pub(crate) const IF_LOST: &str = "If the committee has changed by itself and this copy missed it, see that the validator does not run \
+                                  elsewhere. Then the share is lost: set `enrol_at`, start with --lost-disk, and the next turn gives it another";
 const BY_OPERATOR: &str = "the operator asked for it";
 
 pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
@@ -83,7 +83,12 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
                     secrets = secrets.open_shares(&config, made).or_fail(Kind::File)?;
                 }
                 written = next;
-                how = usual;
+                // A backup may be terms old. The loss itself is written down, and must not count a second time.
+                let has_lost_share = args.lost_disk && share::lacks(&config);
+                how = StartOptions {
+                    stand_by: usual.stand_by || has_lost_share,
+                    ..usual
+                };
             }
             // What is known of the disk is as true for the committee that sits.
             End::TooLate => {

@@ -9,10 +9,12 @@ use quorate_console::client::Client;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::{Config, Listen};
 use quorate_node::net::free_address;
+use quorate_rpc::ledger::v1::GetTermRequest;
+use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 
 use crate::committee::{Committee, until};
 use crate::handover::identity;
-use crate::reseat::{name_the_same, until_in_epoch, until_said};
+use crate::reseat::{doctor, name_the_same, until_in_epoch, until_said};
 use crate::systemd::Systemd;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
@@ -50,10 +52,13 @@ async fn an_old_copy_does_not_take_the_next_share_of_a_validator() {
     until_in_epoch(&committee, &ALL, 1).await;
 
     let systemd = Systemd::at(copy.path("notified"));
-    copy.spawn(3, systemd.runs(&["--stand-by"]));
+    copy.spawn(3, systemd.runs(&["--lost-disk"]));
     let status = format!("STATUS=stands by: {REFUSAL}");
     let is_shown = async || systemd.has_heard(&status);
     until("its refusal", || copy.log(3), is_shown).await;
+    let (said, _) = doctor(&copy);
+    let is_fault = |line: &str| line.starts_with("FAIL") && line.contains(REFUSAL);
+    assert!(said.lines().any(is_fault), "{said}");
     // At a turn all members hang up for a moment.
     let last_seen = Instant::now();
     name_the_same(&committee);
@@ -78,7 +83,33 @@ async fn an_old_copy_does_not_take_the_next_share_of_a_validator() {
     committee.run(3);
     let is_replaced = async || key().await != theirs;
     until("its own key", || committee.log(3), is_replaced).await;
-    until_said(&committee, "a copy of it has run elsewhere").await;
+    until_said(&committee, "enrolled with a key that it does not have").await;
     name_the_same(&committee);
     until_in_epoch(&committee, &ALL, 3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_whose_blocks_come_by_way_of_others_is_not_absent() {
+    let mut committee = Committee::lay_out();
+    let last = identity(&committee.path("validator-3/identity.json"));
+    let mut config = Config::read(&committee.config(0)).unwrap();
+    let peer = config.peers.iter_mut().find(|peer| peer.identity == last);
+    peer.unwrap().address = free_address().unwrap().to_string();
+    std::fs::write(committee.config(0), config.to_toml()).unwrap();
+    ALL.into_iter().for_each(|index| committee.run(index));
+    committee.reach(&ALL, 5).await;
+
+    let client = Client::connect(&committee.public(0)).await.unwrap();
+    let absence = async || {
+        let mut ledger = LedgerServiceClient::new(client.channel());
+        let answer = ledger.get_term(GetTermRequest {}).await.unwrap();
+        answer.into_inner().absent_ms[3]
+    };
+    let mut before = absence().await;
+    assert_ne!(before, 0, "they are not connected");
+    let has_fallen = async || {
+        let now = absence().await;
+        now < std::mem::replace(&mut before, now)
+    };
+    until("a newer block", || committee.log(0), has_fallen).await;
 }

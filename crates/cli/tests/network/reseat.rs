@@ -86,7 +86,7 @@ pub(crate) async fn until_said(committee: &Committee, line: &str) {
 }
 
 /// What the doctor says of the last validator, and about what it finds faults.
-fn doctor(committee: &Committee) -> (String, Vec<String>) {
+pub(crate) fn doctor(committee: &Committee) -> (String, Vec<String>) {
     let doctor = finished(&["doctor", "--config", committee.config(3).to_str().unwrap()]);
     let said = String::from_utf8(doctor.stdout).unwrap();
     let about = |line: &str| Some(line.strip_prefix("FAIL")?.split_whitespace().next()?.into());

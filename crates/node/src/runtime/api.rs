@@ -150,8 +150,11 @@ impl LedgerView for Service {
             if member == shared.me || shared.connected[member.position()].load(Ordering::Relaxed) {
                 return Duration::ZERO;
             }
-            let heard = Timestamp(shared.heard[member.position()].load(Ordering::Relaxed));
-            Duration::from_micros(shared.now().micros_since(heard)).max(Duration::from_millis(1))
+            // Others may reach one that this validator does not.
+            let [heard, held] = [&shared.heard, &shared.held_at]
+                .map(|at| at[member.position()].load(Ordering::Relaxed));
+            Duration::from_micros(shared.now().micros_since(Timestamp(heard.max(held))))
+                .max(Duration::from_millis(1))
         };
         shared.committee.indices().map(absence).collect()
     }

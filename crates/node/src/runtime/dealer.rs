@@ -41,6 +41,10 @@ const ENROL_AFTER: u64 = 1_000;
 /// Or when they have run in it for so long: a chain that rests takes more than an hour for those heights.
 const ENROL_AFTER_RUNNING: Timestamp = Timestamp(120_000_000);
 
+const DISPLACED: &str = "this validator is enrolled with a key that it does not have: a ceremony that begins before it has enrolled again, \
+                         which takes up to 100 heights, gives it no share. Unless it has lost its data directory, another process has its \
+                         identity: end whichever is not meant to run";
+
 /// The part of a validator that sees to its committee's change.
 pub(crate) struct Dealer {
     shared: Arc<Shared>,
@@ -256,12 +260,6 @@ impl Dealer {
         if (early && !is_displaced) || self.is_on_its_way(Said::Enrolled, progress.height) {
             return Ok(());
         }
-        if is_displaced {
-            tracing::warn!(
-                "this validator is enrolled with a key that it does not have, and enrols again. Unless it has lost its data directory, \
-                 a copy of it has run elsewhere: end that one"
-            );
-        }
         let applicant = Applicant {
             chain: self.shared.committee.chain(),
             identity: &self.identity,
@@ -398,6 +396,9 @@ impl Dealer {
         if let Some(key) = known
             && self.enrolled != known
         {
+            if !self.kept.has_encryption(&key) {
+                tracing::warn!("{DISPLACED}");
+            }
             let running = progress.ceremony.as_ref().and_then(|it| key_in(it, &own));
             let (needed, present) = ([key, running.unwrap_or(key)], self.shared.committee.epoch());
             self.kept.forget_encryption(&needed, present)?;

@@ -39,7 +39,7 @@ const REASONS_MAX: usize = 8;
 const GONE_AFTER: Duration = Duration::from_secs(10);
 
 /// What a copy of a validator that runs is told.
-const RIVAL: &str = "another process has this validator's seat: this one does not enrol while that one runs. End whichever of \
+pub const SEAT_TAKEN: &str = "another process has this validator's seat: this one does not enrol while that one runs. End whichever of \
                      the two is not meant to run";
 /// What to see to while nobody has answered for this chain.
 const WHERE: &str = "`enrol_at`, or `shards`, must name the public listener of a member of this genesis file's chain";
@@ -126,7 +126,7 @@ impl<'a> Newcomer<'a> {
                 self.failed = 0;
                 self.told.clear();
                 match story.as_str() {
-                    RIVAL => shown.warn(RIVAL),
+                    SEAT_TAKEN => shown.warn(SEAT_TAKEN),
                     story => shown.tell(story),
                 }
                 if self.still.1 >= STILL_MAX {
@@ -213,10 +213,9 @@ impl<'a> Newcomer<'a> {
         let seat = seat.filter(|_| proved.0.checked_add(1) == Some(progress.epoch.0));
         let absence = seat.and_then(|seat| answer.absent_ms.get(seat));
         match absence.map(|absence| Duration::from_millis(*absence)) {
-            Some(Duration::ZERO) => return Ok((None, RIVAL.into())),
+            Some(Duration::ZERO) => return Ok((None, SEAT_TAKEN.into())),
             Some(absence) if absence < GONE_AFTER && self.is_lost => {
-                let story =
-                    "waits some seconds, to see that no other process has this validator's seat";
+                let story = "another process may have this validator's seat: this one enrols once the member has been silent for 10 seconds";
                 return Ok((None, story.into()));
             }
             _ => {}

@@ -473,8 +473,10 @@ impl Peer {
 
     /// For the block's author, should it ask one day what is held from it.
     fn note_held(&self, block: &VerifiedBlock) {
-        let held = &self.shared.held[block.author().position()];
-        held.fetch_max(block.round().0, Ordering::Relaxed);
+        let (shared, author, round) = (&self.shared, block.author().position(), block.round().0);
+        if shared.held[author].fetch_max(round, Ordering::Relaxed) < round {
+            shared.held_at[author].store(shared.now().0, Ordering::Relaxed);
+        }
     }
 
     fn refuse(&self, reason: &'static str) {

@@ -158,6 +158,8 @@ pub(crate) struct Shared {
     pub(crate) received: Vec<AtomicU64>,
     /// Highest round of a block of each member that was verified here: what the member is told when it asks.
     pub(crate) held: Vec<AtomicU64>,
+    /// When that last rose, by way of any peer, in microseconds since the start.
+    pub(crate) held_at: Vec<AtomicU64>,
     /// When something last came from each peer, in microseconds since the start; 0 if nothing did.
     pub(crate) heard: Vec<AtomicU64>,
     /// Peers that have proved to be so far ahead that this node would join there.
@@ -298,6 +300,7 @@ impl Shared {
             convictions: watch::Sender::default(),
             received: (0..members).map(|_| AtomicU64::new(0)).collect(),
             held: (0..members).map(|_| AtomicU64::new(0)).collect(),
+            held_at: (0..members).map(|_| AtomicU64::new(0)).collect(),
             heard: (0..members).map(|_| AtomicU64::new(0)).collect(),
             ahead: Mutex::default(),
             peer_errors: Mutex::default(),

@@ -240,8 +240,9 @@ pub struct GetTermResponse {
     /// there was none, or the next one has begun.
     #[prost(bytes = "bytes", tag = "5")]
     pub ceremony: ::prost::bytes::Bytes,
-    /// For each sitting member, in order, how many milliseconds ago this validator last heard from it, or started in this term. 0 while
-    /// it reads that member's blocks, and for itself. Whoever has a member's identity and no share learns here whether another process runs.
+    /// For each sitting member, in order, how many milliseconds ago this validator last heard from it, got a newer block of it from anybody,
+    /// or started in this term. 0 while it is connected to that member, and for itself. Whoever has a member's identity and no share learns
+    /// here whether another process runs.
     #[prost(uint64, repeated, tag = "6")]
     pub absent_ms: ::prost::alloc::vec::Vec<u64>,
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use quorate_console::client::Client;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
-use quorate_node::database;
+use quorate_node::{SEAT_TAKEN, database};
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse};
 use quorate_rpc::common::v1::ErrorReason;
 use quorate_rpc::{metadata_of, reason_of};
@@ -119,6 +119,12 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
             );
             found.push(Finding::fail("listeners", says));
         }
+    }
+    if story
+        .as_deref()
+        .is_some_and(|story| story.contains(SEAT_TAKEN))
+    {
+        found.push(Finding::fail("identity", SEAT_TAKEN));
     }
     if found.len() == before {
         let says = match story {
