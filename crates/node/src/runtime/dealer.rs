@@ -221,6 +221,11 @@ impl Dealer {
         self.keys.insert(known).1.clone()
     }
 
+    /// The committee of a lost shard begins on a state that still has the enrolments of those before it.
+    fn is_of_this_term(&self, progress: &Progress) -> bool {
+        progress.epoch > self.shared.committee.epoch()
+    }
+
     /// Whether something was said lately, and may still be on its way.
     fn is_on_its_way(&self, what: Said, height: Height) -> bool {
         let at = self.said.get(&what);
@@ -247,8 +252,8 @@ impl Dealer {
         let mut enrolled = progress.enrolled.0.iter();
         let known = enrolled.find(|known| known.seat.identity == own);
         // A ceremony could begin with that key at any moment.
-        let is_displaced =
-            known.is_some_and(|it| !it.spent && !keys.contains(&it.seat.encryption_key));
+        let is_displaced = self.is_of_this_term(progress)
+            && known.is_some_and(|it| !it.spent && !keys.contains(&it.seat.encryption_key));
         let start = self.shared.committee.start().height;
         let named = |sitter: &Sitter| {
             let named = sitter.named.as_ref();
@@ -396,7 +401,7 @@ impl Dealer {
         if let Some(key) = known
             && self.enrolled != known
         {
-            if !self.kept.has_encryption(&key) {
+            if self.is_of_this_term(progress) && !self.kept.has_encryption(&key) {
                 tracing::warn!("{DISPLACED}");
             }
             let running = progress.ceremony.as_ref().and_then(|it| key_in(it, &own));
