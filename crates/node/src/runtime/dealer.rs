@@ -55,6 +55,8 @@ pub(crate) struct Dealer {
     keys: Option<(Epoch, Vec<EncryptionKey>)>,
     /// The one that this validator has enrolled with.
     enrolled: Option<EncryptionKey>,
+    /// The enrolled key that was last looked for on the disk, and whether it is missing there.
+    judged: Option<(EncryptionKey, bool)>,
     /// When each thing was last said.
     said: PagedMap<Said, Height>,
     /// What people were last told.
@@ -135,6 +137,7 @@ impl Dealer {
             kept,
             keys: None,
             enrolled: None,
+            judged: None,
             said: PagedMap::new(),
             told: Told::default(),
             turn: Told::default(),
@@ -202,9 +205,10 @@ impl Dealer {
             self.deal(Said::DealtToLost, &case, part, progress.height)?;
         }
         let keys = self.keys_for(progress.epoch);
+        let is_displaced = self.is_displaced(&progress);
         match owed(&state, &own, &keys) {
             None => Ok(()),
-            Some(Owed::Enrol { epoch, .. }) => self.enrol(epoch, &progress, &keys),
+            Some(Owed::Enrol { epoch, .. }) => self.enrol(epoch, &progress, is_displaced),
             Some(Owed::Deal { case, part }) => self.deal(Said::Dealt, &case, part, progress.height),
             Some(Owed::Ready {
                 case,
@@ -221,9 +225,28 @@ impl Dealer {
         self.keys.insert(known).1.clone()
     }
 
-    /// The committee of a lost shard begins on a state that still has the enrolments of those before it.
-    fn is_of_this_term(&self, progress: &Progress) -> bool {
-        progress.epoch > self.shared.committee.epoch()
+    /// Whether this validator is enrolled with a key that it does not have. People are told once of each.
+    fn is_displaced(&mut self, progress: &Progress) -> bool {
+        let own = self.identity.public();
+        let known = progress
+            .enrolled
+            .0
+            .iter()
+            .find(|it| it.seat.identity == own);
+        // The committee of a lost shard begins on a state that still has the enrolments of those before it.
+        let Some(known) = known.filter(|_| progress.epoch > self.shared.committee.epoch()) else {
+            return false;
+        };
+        let key = known.seat.encryption_key;
+        let judged = self.judged.take().filter(|(judged, _)| *judged == key);
+        let judged = judged.unwrap_or_else(|| {
+            let is_foreign = !self.kept.has_encryption(&key);
+            if is_foreign {
+                tracing::warn!("{DISPLACED}");
+            }
+            (key, is_foreign)
+        });
+        self.judged.insert(judged).1
     }
 
     /// Whether something was said lately, and may still be on its way.
@@ -246,14 +269,8 @@ impl Dealer {
         &mut self,
         epoch: Epoch,
         progress: &Progress,
-        keys: &[EncryptionKey],
+        is_displaced: bool,
     ) -> Result<(), NodeError> {
-        let own = self.identity.public();
-        let mut enrolled = progress.enrolled.0.iter();
-        let known = enrolled.find(|known| known.seat.identity == own);
-        // A ceremony could begin with that key at any moment.
-        let is_displaced = self.is_of_this_term(progress)
-            && known.is_some_and(|it| !it.spent && !keys.contains(&it.seat.encryption_key));
         let start = self.shared.committee.start().height;
         let named = |sitter: &Sitter| {
             let named = sitter.named.as_ref();
@@ -262,15 +279,19 @@ impl Dealer {
         let early = progress.height.0 < start.0.saturating_add(ENROL_AFTER)
             && self.shared.now() < ENROL_AFTER_RUNNING
             && !progress.sitting.iter().any(named);
+        // A ceremony could begin with a foreign key at any moment.
         if (early && !is_displaced) || self.is_on_its_way(Said::Enrolled, progress.height) {
             return Ok(());
         }
+        let own = self.identity.public();
+        let mut enrolled = progress.enrolled.0.iter();
         let applicant = Applicant {
             chain: self.shared.committee.chain(),
             identity: &self.identity,
             address: address_of(&self.shared.config, &own),
             kept: &self.kept,
         };
+        let known = enrolled.find(|known| known.seat.identity == own);
         let duty = applicant.enrol(epoch, known, &mut generator())?;
         self.keys = None;
         self.say(Said::Enrolled, progress.height, std::iter::once(duty));
@@ -401,9 +422,6 @@ impl Dealer {
         if let Some(key) = known
             && self.enrolled != known
         {
-            if self.is_of_this_term(progress) && !self.kept.has_encryption(&key) {
-                tracing::warn!("{DISPLACED}");
-            }
             let running = progress.ceremony.as_ref().and_then(|it| key_in(it, &own));
             let (needed, present) = ([key, running.unwrap_or(key)], self.shared.committee.epoch());
             self.kept.forget_encryption(&needed, present)?;

@@ -40,7 +40,7 @@ const GONE_AFTER: Duration = Duration::from_secs(10);
 
 /// What a copy of a validator that runs is told.
 pub const SEAT_TAKEN: &str = "another process has this validator's seat: this one does not enrol while that one runs. End whichever of \
-                     the two is not meant to run";
+                              the two is not meant to run";
 /// What to see to while nobody has answered for this chain.
 const WHERE: &str = "`enrol_at`, or `shards`, must name the public listener of a member of this genesis file's chain";
 
