@@ -20,6 +20,7 @@ use quorate_types::{DomainTag, Duty, Encode, Epoch, IdentitySignature, Seats};
 
 use crate::committee::{Committee, connect, ended, finished, quorate, until};
 use crate::handover::{identity, run};
+use crate::systemd::Systemd;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 
@@ -120,10 +121,19 @@ async fn stop_one_that_stands_by(committee: &mut Committee, story: &str) {
     shut_down(committee).await;
 }
 
-/// The last validator joins by state sync while nobody else runs: it tells its operator so in every way, and ends when asked.
+/// The last validator has lost its store, and joins by state sync while nobody else runs: it tells its operator so in every way, and ends when asked.
 async fn stop_one_that_joins(committee: &mut Committee) {
+    let systemd = Systemd::at(committee.path("notified"));
+    committee.spawn(3, systemd.runs(&["--lost-disk"]));
     let story = "no peer offers a point above height 0";
     until_said(committee, story).await;
+    let status = format!("STATUS=joins by state sync: {story}");
+    until(
+        &status,
+        || committee.log(3),
+        async || systemd.has_heard(&status),
+    )
+    .await;
     let admin = format!("http://{}", committee.listen(3).admin);
     for (more, code, does) in [(&[][..], 4, "JOINING"), (&["--ready"], 20, "state sync")] {
         let status = finished(&[&["status", "--admin", &admin][..], more].concat());
@@ -370,7 +380,6 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     }
     let height = committee.highest(&[0]).await;
     (0..3).for_each(|index| committee.kill(index));
-    committee.run_with(3, &["--lost-disk"]);
     stop_one_that_joins(&mut committee).await;
     (0..3).for_each(|index| committee.run(index));
     end_one_that_has_joined(&mut committee, &config).await;
