@@ -187,6 +187,9 @@ impl MarketView for MarketDoor {
     }
 
     async fn receipts(&self, height: Height) -> Result<Arc<Vec<Receipt>>, ViewError> {
+        if let Some(receipts) = self.shared.archive.receipts_at_hand(height) {
+            return Ok(receipts);
+        }
         read(&self.shared, Lane::Reads, move |shared| {
             receipts(shared, height)
         })

@@ -10,6 +10,9 @@ use super::super::pruning::{Floor, RECEIPT_HEIGHTS_AT_ONCE};
 use super::stored::{Place, RECEIPTS, decode_receipts, encode_receipts};
 use super::{Archive, ArchiveBatch, outcomes, withdrawals};
 
+/// Receipts of so many bytes are decoded sooner than another thread is woken for it.
+const FEW_BYTES: usize = 4 << 10;
+
 /// A height's receipts as they will be stored, which is small, and decoded besides only if somebody asks.
 pub(super) struct Receipts {
     pub(super) encoded: Vec<u8>,
@@ -27,24 +30,40 @@ impl Receipts {
             decoded: OnceLock::new(),
         }
     }
+
+    fn decoded(&self) -> Result<Arc<Vec<Receipt>>, CodecError> {
+        let decode = || decode_receipts(&self.encoded).map(Arc::new);
+        self.decoded.get_or_init(decode).clone()
+    }
+
+    /// Unless that takes time.
+    fn at_hand(&self) -> Option<Arc<Vec<Receipt>>> {
+        let is_quick = self.encoded.len() <= FEW_BYTES || self.decoded.get().is_some();
+        is_quick.then(|| self.decoded().ok())?
+    }
 }
 
 impl Archive {
     /// Receipts of `height`, in order.
     pub(crate) fn receipts(&self, height: Height) -> Result<Option<Arc<Vec<Receipt>>>, NodeError> {
-        let recent = self.read();
-        let kept = recent.executed.get(&height);
-        let kept = kept.map(|executed| Arc::clone(&executed.receipts));
-        drop(recent);
-        let decode = |bytes: &[u8]| decode_receipts(bytes).map(Arc::new);
-        let decoded = match kept {
-            Some(kept) => Some(kept.decoded.get_or_init(|| decode(&kept.encoded)).clone()),
+        let decoded = match self.recent_receipts(height) {
+            Some(kept) => Some(kept.decoded()),
             None => {
                 let stored = self.tables.get(RECEIPTS, &height.0.to_be_bytes())?;
-                stored.as_deref().map(decode)
+                stored.map(|bytes| decode_receipts(&bytes).map(Arc::new))
             }
         };
         decoded.transpose().map_err(NodeError::stored("receipts"))
+    }
+
+    /// The same if it takes neither the disk nor time: all subscribers of a market ask for each new height.
+    pub(crate) fn receipts_at_hand(&self, height: Height) -> Option<Arc<Vec<Receipt>>> {
+        self.recent_receipts(height)?.at_hand()
+    }
+
+    fn recent_receipts(&self, height: Height) -> Option<Arc<Receipts>> {
+        let recent = self.read();
+        Some(Arc::clone(&recent.executed.get(&height)?.receipts))
     }
 
     /// Where a transaction's outcome stands: its height, and its position among the height's receipts. Of several
@@ -105,5 +124,28 @@ impl Archive {
     /// The lowest height whose receipts are kept; 1 if none were pruned.
     pub(crate) fn lowest_receipts(&self) -> Height {
         self.read().lowest_receipts
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_types::{Outcome, RejectCode};
+
+    use super::*;
+
+    #[test]
+    fn many_receipts_are_at_hand_only_once_they_are_decoded() {
+        let receipt = Receipt {
+            transaction: TransactionId([1; 32]),
+            outcome: Outcome::Rejected {
+                code: RejectCode::BadSignature,
+            },
+        };
+        let (few, many) = (vec![receipt.clone(); 3], vec![receipt; FEW_BYTES / 32]);
+        assert_eq!(Receipts::new(&few).at_hand(), Some(Arc::new(few)));
+        let kept = Receipts::new(&many);
+        assert_eq!(kept.at_hand(), None);
+        assert_eq!(*kept.decoded().unwrap(), many);
+        assert_eq!(kept.at_hand(), Some(Arc::new(many)));
     }
 }
