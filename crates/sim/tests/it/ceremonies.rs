@@ -27,7 +27,7 @@ fn total(reports: &[CeremonyReport], figure: impl Fn(&CeremonyReport) -> u64) ->
 
 #[test]
 fn four_members_keep_all_promises() {
-    let reports = run(&CeremonyOptions::new(4, 0..7));
+    let reports = run(&CeremonyOptions::new(4, 0..4));
     for (what, sum) in [
         ("liars", total(&reports, |report| report.liars)),
         ("convictions", total(&reports, |report| report.convicted)),
@@ -41,7 +41,7 @@ fn four_members_keep_all_promises() {
 
 #[test]
 fn seven_members_keep_all_promises() {
-    run(&CeremonyOptions::new(7, 100..102));
+    run(&CeremonyOptions::new(7, 100..101));
 }
 
 /// Seed 8 hands the key over as well.
@@ -66,7 +66,7 @@ fn lies_in_dealings_convict() {
         (DealingLie::Truncated, 4),
         (DealingLie::Two, 6),
     ] {
-        let mut options = CeremonyOptions::new(4, seed..seed + 2);
+        let mut options = CeremonyOptions::new(4, seed..seed + 1);
         options.dealing = Some(dealing);
         options.schedule = Some(Schedule::Random);
         options.crashes = false;

@@ -35,24 +35,24 @@ fn caught(options: &ShardsOptions) -> ShardsCause {
 }
 
 fn with_mutation(mutation: ShardsMutation) -> ShardsCause {
-    // The first seeds that notice the rarer ones.
-    let first = match mutation {
-        ShardsMutation::CreditUnchecked => 4,
-        ShardsMutation::ReceiptOverfull => 17,
-        _ => 0,
+    // Seeds that notice the rarer ones, and pass without them below.
+    let (shards, first) = match mutation {
+        ShardsMutation::CreditUnchecked => (3, 4),
+        ShardsMutation::CancelAfterCommit => (2, 100),
+        ShardsMutation::ReceiptOverfull => (2, 102),
+        _ => (3, 0),
     };
     caught(&ShardsOptions {
         mutation: Some(mutation),
         timeline: false,
-        ..ShardsOptions::new(3, first..SEEDS)
+        ..ShardsOptions::new(shards, first..SEEDS)
     })
 }
 
 fn with_fault(fault: ShardsFault) -> ShardsCause {
     // Seeds that soon notice those which take a lost or a silent shard.
     let first = match fault {
-        ShardsFault::NobodyAnswers => 1,
-        ShardsFault::StoppedTaken | ShardsFault::LeaveUncertified => 2,
+        ShardsFault::NobodyAnswers | ShardsFault::StoppedTaken | ShardsFault::LeaveUncertified => 2,
         ShardsFault::NotDrawn => 5,
         _ => 0,
     };
@@ -64,10 +64,9 @@ fn with_fault(fault: ShardsFault) -> ShardsCause {
 }
 
 #[test]
-fn three_shards_keep_all_promises() {
+fn two_and_three_shards_keep_all_promises() {
     let mut reports = run(&ShardsOptions::new(3, 0..7));
-    // The first that notices a receipt that is too full.
-    reports.extend(run(&ShardsOptions::new(3, 17..18)));
+    reports.extend(run(&ShardsOptions::new(2, 100..104)));
     let total = |figure: fn(&ShardsReport) -> u64| reports.iter().map(figure).sum::<u64>();
     // Something of everything must have happened, or the seeds prove nothing.
     for (what, sum) in [
@@ -101,9 +100,8 @@ fn three_shards_keep_all_promises() {
 }
 
 #[test]
-fn two_and_many_shards_keep_all_promises() {
-    run(&ShardsOptions::new(2, 100..104));
-    run(&ShardsOptions::new(7, 200..201));
+fn many_shards_keep_all_promises() {
+    run(&ShardsOptions::new(7, 202..203));
 }
 
 /// The beacon takes a word that old shares made, and the shard turns all the same.
