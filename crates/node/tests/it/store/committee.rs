@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chacha20::ChaCha20Rng;
-use quorate_crypto::ThresholdPublic;
 use quorate_crypto::dealer::deal;
 use quorate_crypto::identity::IdentitySecret;
+use quorate_crypto::{ShareSecret, ThresholdPublic};
 use quorate_files::address::ListenAddress;
 use quorate_files::config::{Config, Listen, Peer};
 use quorate_files::genesis_file;
@@ -53,10 +53,12 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 pub(crate) struct Committee {
     pub(crate) directory: TempDir,
     pub(crate) genesis: Genesis,
-    seed: u64,
+    secrets: Vec<Secrets>,
     ports: Vec<u16>,
     /// Who makes blocks at the busy pace also while nothing is to be ordered. The others keep up with them.
     hurrying: Range<u16>,
+    /// The busy pace, if not the usual one.
+    busy_interval_ms: Option<u64>,
 }
 
 /// Keys of everybody, the same for the same seed.
@@ -132,25 +134,26 @@ impl Committee {
     }
 
     pub(crate) fn executing(seed: u64, execution: Execution) -> Self {
-        Self::starting_from(seed, keys(seed, execution).genesis)
+        Self::starting_from(keys(seed, execution))
     }
 
     /// A committee whose genesis was changed in all but its members.
     pub(crate) fn altered(seed: u64, alter: impl FnOnce(&mut Genesis)) -> Self {
-        let mut genesis = keys(seed, Execution::Opaque).genesis;
-        alter(&mut genesis);
-        Self::starting_from(seed, genesis)
+        let mut keys = keys(seed, Execution::Opaque);
+        alter(&mut keys.genesis);
+        Self::starting_from(keys)
     }
 
-    fn starting_from(seed: u64, genesis: Genesis) -> Self {
+    fn starting_from(Keys { genesis, secrets }: Keys) -> Self {
         let directory = TempDir::new().unwrap();
         genesis_file::write_new(&genesis, &directory.path().join("genesis.json")).unwrap();
         Self {
             directory,
             genesis,
-            seed,
+            secrets,
             ports: (0..SIZE).map(|_| free_address().unwrap().port()).collect(),
             hurrying: 0..SIZE,
+            busy_interval_ms: None,
         }
     }
 
@@ -167,14 +170,29 @@ impl Committee {
         Self { hurrying, ..self }
     }
 
+    /// Whoever starts from now on makes blocks at this pace, with or without transactions: for tests that count a few rounds, and
+    /// spend most of their time on something else.
+    pub(crate) fn steady(self, interval_ms: u64) -> Self {
+        Self {
+            hurrying: 0..SIZE,
+            busy_interval_ms: Some(interval_ms),
+            ..self
+        }
+    }
+
     pub(crate) fn chain(&self) -> ChainId {
         self.genesis.chain_id()
     }
 
     pub(crate) fn secrets(&self, index: u16) -> Secrets {
-        keys(self.seed, Execution::Opaque)
-            .secrets
-            .swap_remove(usize::from(index))
+        let kept = &self.secrets[usize::from(index)];
+        let share = kept.share.as_ref().unwrap().expose_bytes();
+        Secrets {
+            identity: IdentitySecret::from_bytes(&kept.identity.expose_bytes()),
+            share: Some(ShareSecret::from_bytes(&share).unwrap()),
+            next_share: None,
+            passphrase: None,
+        }
     }
 
     /// The committee's signature, of the shares of all but the one in the last seat.
@@ -251,6 +269,9 @@ impl Committee {
                 .collect(),
             ..Config::default()
         };
+        if let Some(interval) = self.busy_interval_ms {
+            config.pacing.busy_interval_ms = interval;
+        }
         if self.hurrying.contains(&index) {
             config.pacing.idle_interval_ms = config.pacing.busy_interval_ms;
         }
@@ -333,8 +354,14 @@ impl Committee {
     }
 
     pub(crate) async fn start_all(&self) -> Vec<Seat> {
+        let mut members = self.start_all_but_the_last().await;
+        members.push(self.start(SIZE - 1).await);
+        members
+    }
+
+    pub(crate) async fn start_all_but_the_last(&self) -> Vec<Seat> {
         let mut members = Vec::new();
-        for index in 0..SIZE {
+        for index in 0..SIZE - 1 {
             members.push(self.start(index).await);
         }
         members

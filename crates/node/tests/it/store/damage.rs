@@ -7,11 +7,10 @@ use quorate_files::config::Config;
 use quorate_node::{Node, NodeError};
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
-use quorate_validator::CHECKPOINT_HEIGHTS;
 use tempfile::TempDir;
 
-use super::committee::{Committee, copy_directory, stop_all, until, until_settled};
-use super::past::Past;
+use super::committee::{Committee, copy_directory, stop_all, until_settled};
+use super::past::{Past, without_the_last};
 
 const LOG: &str = "log/0000000000000000.wal";
 
@@ -107,13 +106,7 @@ async fn a_damaged_log_is_refused_untouched_and_taken_when_restored() {
 /// What is left looks like a write that was interrupted. The tables know better.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_log_that_has_lost_its_end_counts_as_a_lost_disk() {
-    let committee = Committee::new(8);
-    let members = committee.start_all().await;
-    until("there is a checkpoint", || async {
-        members[0].certified().await > CHECKPOINT_HEIGHTS + 10
-    })
-    .await;
-    stop_all(members).await;
+    let committee = without_the_last().await;
     let waits_for = || async {
         let config = committee.lone_config(0, committee.data_dir(0));
         let node = Node::start(config, committee.secrets(0)).await.unwrap();

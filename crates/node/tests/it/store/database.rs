@@ -370,7 +370,7 @@ async fn a_directory_that_is_in_use_missing_or_of_somebody_else_is_refused() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pruning_drops_receipts_and_blocks_and_nothing_else() {
-    let committee = stopped().await;
+    let committee = stopped().await.steady(40);
     let data = committee.data_dir(0);
     let before = verify(&committee, &data).unwrap();
     let keep = Pruning {

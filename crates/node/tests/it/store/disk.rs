@@ -20,6 +20,8 @@ pub(super) const SEGMENT: &str = "0000000000000000.wal";
 /// More bytes of blocks than a validator lets wait for its log.
 const QUEUED_BYTES: u64 = 70 << 20;
 const CLIENTS: u8 = 24;
+/// The largest transactions that each of them hands in.
+const EACH: u64 = QUEUED_BYTES / TRANSACTION_BYTES_MAX as u64 / CLIENTS as u64;
 const SYNCS: &str = "quorate_log_syncs_total";
 
 /// Validator 0 with its log on the disk, and the others.
@@ -53,7 +55,7 @@ pub(super) fn bytes(disk: &MemoryDisk) -> u64 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_disk_holds_back_everything_that_depends_on_it_until_there_is_room() {
-    let committee = Committee::new(2);
+    let committee = Committee::new(2).steady(40);
     let disk = MemoryDisk::new();
     let members = start(&committee, &disk).await;
     members[0].submit("before").await.unwrap();
@@ -195,7 +197,7 @@ async fn stops_soon(seat: Seat) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_validator_stops_though_its_disk_is_full_and_all_its_queues_too() {
-    let committee = Committee::new(3);
+    let committee = Committee::new(3).steady(150);
     let disk = MemoryDisk::new();
     let mut members = start(&committee, &disk).await;
     disk.set_capacity(Some(0));
@@ -208,7 +210,7 @@ async fn a_validator_stops_though_its_disk_is_full_and_all_its_queues_too() {
     for client in 0..CLIENTS {
         let mut submit = members[1 + usize::from(client) % 3].submit.clone();
         clients.spawn(async move {
-            for count in 0..QUEUED_BYTES / u64::from(TRANSACTION_BYTES_MAX) / u64::from(CLIENTS) {
+            for count in 0..EACH {
                 let mut large = vec![client; TRANSACTION_BYTES_MAX as usize];
                 large[..8].copy_from_slice(&count.to_le_bytes());
                 let request = SubmitTransactionRequest {
@@ -222,8 +224,8 @@ async fn a_validator_stops_though_its_disk_is_full_and_all_its_queues_too() {
         });
     }
     clients.join_all().await;
-    until("the others hold all of it", || async {
-        members[1].status().await.pool_transactions() == 0
+    until("the others have ordered all of it", || async {
+        members[1].transactions().await >= EACH * u64::from(CLIENTS)
     })
     .await;
     stops_soon(members.remove(0)).await;

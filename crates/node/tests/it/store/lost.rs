@@ -74,6 +74,25 @@ impl Loss {
         loss
     }
 
+    /// A shard under the first rules whose whole committee has come to a [turn](Self::turn), with the second member behind. Gives the
+    /// term's last height too.
+    async fn after_a_turn() -> (Self, u64) {
+        static PAST: Past = Past::new();
+        let loss = Self::new(200, RulesNumber::FIRST);
+        let turn = async {
+            loss.turn(&[0, 1, 2, 3], &[1]).await;
+        };
+        PAST.give(&loss.shard, Box::pin(turn)).await;
+        let end = loss.end_in(0);
+        (loss, end.0)
+    }
+
+    /// The last height of the term before the one that a member has written down.
+    fn end_in(&self, index: u16) -> Height {
+        let term = std::fs::read(self.shard.data_dir(index).join("term")).unwrap();
+        Term::from_bytes(&term).unwrap().committee.start().height
+    }
+
     /// The same, at another pace.
     fn paced(self, pace: fn(Committee) -> Committee) -> Self {
         let shard = pace(self.shard);
@@ -278,8 +297,7 @@ impl Loss {
         for end in ends {
             end.await.unwrap();
         }
-        let term = std::fs::read(self.shard.data_dir(0).join("term")).unwrap();
-        let end = Term::from_bytes(&term).unwrap().committee.start().height;
+        let end = self.end_in(0);
         for index in behind {
             let (data, before) = (
                 self.shard.data_dir(*index),
@@ -465,8 +483,7 @@ async fn who_is_left_has_its_certificates_after_it_was_killed() {
 /// The log of the member that is behind goes on above the end of its term, with commits that are void.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shard_that_is_lost_at_a_turn_goes_on_just_below_it_or_just_above() {
-    let loss = Loss::new(200, RulesNumber::FIRST);
-    let end = loss.turn(&[0, 1, 2, 3], &[1]).await;
+    let (loss, end) = Loss::after_a_turn().await;
     let loss = loss.paced(Committee::calm);
     let seats = loss.start_first(&[0, 2, 3]).await;
     until("the second term has begun", || async {
@@ -546,8 +563,7 @@ async fn who_runs_gives_way_to_the_beacons_word_and_to_no_other() {
 /// It has a successor in mind, which will never sit.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_has_executed_the_last_commit_of_its_term_gives_way_too() {
-    let loss = Loss::new(240, RulesNumber::FIRST);
-    let end = loss.turn(&[0, 1, 2, 3], &[1]).await;
+    let (loss, end) = Loss::after_a_turn().await;
     let alone = loss.shard.start(1).await;
     assert_eq!(alone.status().await.executed_height(), end);
     let last = alone.header(last_height(&alone).await).await;

@@ -25,7 +25,7 @@ const PERPETUAL: InstrumentId = InstrumentId(1);
 const PRICE: i64 = 200_000_000_000;
 const DOLLAR: u128 = 1_000_000;
 /// Others can join at every 128th height.
-pub(super) const POINT: u64 = 130;
+const POINT: u64 = 130;
 
 pub(super) struct Market {
     pub(super) keys: Keys,
@@ -47,7 +47,7 @@ impl Market {
         }
     }
 
-    fn calm(self) -> Self {
+    pub(super) fn calm(self) -> Self {
         let committee = self.committee.calm();
         Self { committee, ..self }
     }

@@ -3,14 +3,19 @@
 use std::path::{Path, PathBuf};
 
 use quorate_types::Execution;
+use quorate_validator::CHECKPOINT_HEIGHTS;
 use tokio::sync::OnceCell;
 
 use super::committee::{Committee, SIZE, stop_all, until, until_settled};
+use super::sync::reach;
 
 /// Heights that the committee of [`stopped`] has run for: two checkpoints, and some more.
 pub(super) const HEIGHTS: u64 = 280;
 /// Transfers that it has executed, at its first heights.
 pub(super) const TRANSFERS: u64 = 5;
+
+/// Heights that the committee of [`without_the_last`] has run for: a checkpoint, and some more.
+pub(super) const FEWER_HEIGHTS: u64 = CHECKPOINT_HEIGHTS + 12;
 
 /// The files that a committee leaves behind.
 pub(super) struct Past(OnceCell<Vec<(PathBuf, Vec<u8>)>>);
@@ -72,6 +77,21 @@ pub(super) async fn stopped() -> Committee {
             members[0].certified().await > HEIGHTS
         })
         .await;
+        stop_all(members).await;
+    };
+    PAST.give(&committee, Box::pin(run)).await;
+    committee
+}
+
+/// A committee whose last member has never run. The others ordered one transaction, and were stopped. Their logs have one segment.
+pub(super) async fn without_the_last() -> Committee {
+    static PAST: Past = Past::new();
+    let committee = Committee::new(31);
+    let run = async {
+        let members = committee.start_all_but_the_last().await;
+        members[0].submit(vec![1; 100]).await.unwrap();
+        until_settled(&members, 1).await;
+        reach(&members, FEWER_HEIGHTS).await;
         stop_all(members).await;
     };
     PAST.give(&committee, Box::pin(run)).await;

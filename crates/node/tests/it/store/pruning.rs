@@ -95,9 +95,9 @@ async fn ask(committee: &Committee, members: &[Seat]) -> (u64, Status) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_validator_drops_what_nobody_needs_and_says_so() {
+async fn a_validator_drops_what_nobody_needs_and_says_so_and_one_that_was_away_catches_up() {
     let committee = Committee::executing(20, Execution::Ledger);
-    let members = start(&committee).await;
+    let mut members = start(&committee).await;
     let early = members[0].submit_named(committee.transfer(0)).await;
     until_settled(&members, 1).await;
     let height = members[0].outcome(early.clone()).await.unwrap();
@@ -140,9 +140,20 @@ async fn a_validator_drops_what_nobody_needs_and_says_so() {
         .unwrap();
     assert!(again >= lowest);
 
-    let late = members[1].submit_named(committee.transfer(1)).await;
+    // One is away, for fewer rounds than are kept.
+    members.pop().unwrap().node.shutdown().await.unwrap();
+    let left = members[0].status().await.own_round();
+    until("the others go on", || async {
+        members[0].status().await.own_round() > left + 60
+    })
+    .await;
+    members.push(committee.start_with(config(&committee, 3), 3).await);
+    let late = members[3].submit_named(committee.transfer(1)).await;
     until_settled(&members, 2).await;
     let late_height = members[1].outcome(late.clone()).await.unwrap();
+    for member in &members {
+        member.assert_no_evidence().await;
+    }
     stop_all(members).await;
 
     // What is left is enough to start from.
@@ -209,36 +220,14 @@ async fn segments_that_a_crash_left_behind_go_at_the_next_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_validator_that_was_away_catches_up_within_the_rounds_that_are_kept() {
-    let committee = stopped().await;
-    let mut members = start(&committee).await;
-    until_cut(&committee, 0, 1).await;
-    members.pop().unwrap().node.shutdown().await.unwrap();
-    let left = members[0].status().await.own_round();
-    until("the others go on", || async {
-        members[0].status().await.own_round() > left + 60
-    })
-    .await;
-    let config = config(&committee, 3);
-    members.push(committee.start_with(config, 3).await);
-    members[3]
-        .submit(committee.transfer(TRANSFERS))
-        .await
-        .unwrap();
-    until_settled(&members, TRANSFERS + 1).await;
-    for member in &members {
-        member.assert_no_evidence().await;
-    }
-    stop_all(members).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn power_lost_while_the_log_is_cut_again_and_again_loses_nothing_that_binds() {
     let committee = Committee::new(23);
     let mut disk = MemoryDisk::new();
     let first = |disk: &MemoryDisk| disk.list().unwrap().into_iter().next().unwrap();
     let alone = async |disk: &MemoryDisk| {
-        let config = config(&committee, 0);
+        let mut config = config(&committee, 0);
+        // So few that the first checkpoint cuts already. The others keep everything.
+        config.pruning.log_rounds = 20;
         committee.start_with_disk(config, 0, disk.clone()).await
     };
     let mut members = vec![alone(&disk).await];

@@ -10,7 +10,7 @@ const HEIGHTS: u64 = 150;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restarted_committee_has_the_same_chain_and_goes_on() {
     let committee = Committee::new(1);
-    let members = committee.start_all().await;
+    let mut members = committee.start_all().await;
     assert_eq!(members[2].node.index().0, 2);
     assert_eq!(members[2].node.chain_id(), committee.chain());
     for (index, member) in members.iter().enumerate() {
@@ -29,7 +29,8 @@ async fn a_restarted_committee_has_the_same_chain_and_goes_on() {
         member.assert_no_evidence().await;
         certified = certified.min(member.certified().await);
     }
-    // All at once: each answer waits for processors that the chain keeps busy.
+    // Without these two the chain stands still.
+    stop_all(members.split_off(2)).await;
     let headers = join_all((1..=certified).map(async |height| {
         let certificate = members[0].certificate(height).await;
         assert_eq!(certificate.header, members[1].header(height).await);

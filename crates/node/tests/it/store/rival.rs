@@ -20,8 +20,7 @@ struct Pair {
 }
 
 impl Pair {
-    async fn new(seed: u64) -> Self {
-        let committee = Committee::new(seed);
+    async fn new(committee: Committee) -> Self {
         let port = free_address().unwrap().port();
         let mut others = Vec::new();
         for index in 1..SIZE {
@@ -77,7 +76,7 @@ async fn goes_on(seat: &Seat) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_two_processes_that_start_at_one_time_one_signs() {
-    let pair = Pair::new(80).await;
+    let pair = Pair::new(Committee::new(80)).await;
     let usual = StartOptions::default();
     let (one, other) = tokio::join!(pair.start(false, usual), pair.start(true, usual));
     let (mut one, mut other) = (one.unwrap(), other.unwrap());
@@ -94,7 +93,7 @@ async fn of_two_processes_that_start_at_one_time_one_signs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stand_by_ends_while_the_validator_runs_and_takes_over_when_it_is_gone() {
-    let pair = Pair::new(81).await;
+    let pair = Pair::new(Committee::new(81)).await;
     let usual = StartOptions::default();
     let first = pair.start(false, usual).await.unwrap();
     first.submit("before").await.unwrap();
@@ -123,7 +122,7 @@ async fn a_stand_by_ends_while_the_validator_runs_and_takes_over_when_it_is_gone
 /// Peers cannot tell a machine from its copy that was made while it ran.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_learns_that_two_signed_ends_until_the_operator_has_looked() {
-    let pair = Pair::new(82).await;
+    let pair = Pair::new(Committee::new(82).steady(40)).await;
     let copied = StartOptions {
         process: Some(7),
         ..StartOptions::default()

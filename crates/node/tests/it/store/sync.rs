@@ -12,23 +12,26 @@ use quorate_types::{Decode, Encode, Height, SignedTransaction, ValidatorIndex};
 
 use super::committee::{Committee, Seat, stop_all, until};
 use super::database::tables_in;
-use super::past::stopped;
+use super::past::{FEWER_HEIGHTS, stopped, without_the_last};
 
 /// Heights between two points at which others can join.
 pub(super) const POINT_HEIGHTS: u64 = 128;
-/// Heights that are missed: more than the configuration's limit.
-pub(super) const MISSED: u64 = 450;
+/// Heights that a validator may be behind; fewer than a configuration file may say.
+const BEHIND: u64 = 64;
 
-/// Starts the last validator, which learns from its peers that it is too far behind.
-pub(super) async fn start_behind(committee: &Committee) {
-    let mut seat = committee.start(3).await;
+/// The first point that is too far for a validator which has come to this height. It is above that limit and above the rounds that
+/// agreement keeps, by far more than the validator can catch up with one peer while it greets the next.
+pub(super) fn far_from(height: u64) -> u64 {
+    (height + BEHIND + 112).next_multiple_of(POINT_HEIGHTS)
+}
+
+/// Starts the last validator, which learns from its peers that they are at `point` or beyond, and it is too far behind.
+pub(super) async fn start_behind(committee: &Committee, point: u64) {
+    let mut config = committee.config(3);
+    config.sync.behind_heights = BEHIND;
+    let mut seat = committee.start_with(config, 3).await;
     let ended = seat.node.wait().await;
-    std::assert_matches!(
-        ended,
-        Some(NodeError::Behind {
-            height: Height(256..)
-        })
-    );
+    std::assert_matches!(ended, Some(NodeError::Behind { height }) if height.0 >= point);
     // Whatever else it met on the way down.
     let _ = seat.node.shutdown().await;
 }
@@ -53,15 +56,10 @@ async fn assert_agree(seats: &[Seat], height: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_validator_that_missed_everything_joins_and_is_needed() {
-    let committee = Committee::new(31).hurried_by_the_first();
-    let mut seats = Vec::new();
-    for index in 0..3 {
-        seats.push(committee.start(index).await);
-    }
-    seats[0].submit(vec![1; 100]).await.unwrap();
-    let limit = committee.config(3).sync.behind_heights;
-    reach(&seats, limit + POINT_HEIGHTS).await;
-    start_behind(&committee).await;
+    let committee = without_the_last().await.hurried_by_the_first();
+    let mut seats = committee.start_all_but_the_last().await;
+    reach(&seats, far_from(0)).await;
+    start_behind(&committee, far_from(0)).await;
     seats.push(committee.join(3).await);
     let joined_at = seats[3].certified().await;
     assert!(joined_at >= 256, "{joined_at}");
@@ -141,16 +139,13 @@ async fn certificates_that_a_joiner_has_heard_of_outlive_a_crash() {
 /// It may be a liar, alone with certificates of heights that the others need this validator's shares for.
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_joins_where_one_peer_alone_has_come() {
-    let committee = Committee::new(39);
-    let mut seats = Vec::new();
-    for index in 0..3 {
-        seats.push(committee.start(index).await);
-    }
-    reach(&seats, 140).await;
+    let committee = without_the_last().await.calm();
+    let mut seats = committee.start_all_but_the_last().await;
+    reach(&seats, FEWER_HEIGHTS).await;
     stop_all(seats.split_off(1)).await;
     seats.push(committee.join(3).await);
     assert_eq!(seats[1].metric("quorate_sync_height").await, 0.0);
-    reach(&seats, 140).await;
+    reach(&seats, FEWER_HEIGHTS).await;
 
     // One that has lost its disk is the one that may fail: the peer is honest.
     stop_all(seats.split_off(1)).await;
@@ -199,8 +194,9 @@ async fn a_validator_that_fell_behind_keeps_what_it_had() {
     let away = seats.pop().unwrap();
     let known = away.certified().await;
     away.node.shutdown().await.unwrap();
-    reach(&seats, known + MISSED).await;
-    start_behind(&committee).await;
+    let point = far_from(known);
+    reach(&seats, point).await;
+    start_behind(&committee, point).await;
     seats.push(committee.join(3).await);
     let height = seats[0].certified().await + 20;
     reach(&seats, height).await;
@@ -214,7 +210,7 @@ async fn a_validator_that_fell_behind_keeps_what_it_had() {
     assert!(seats[3].lowest_receipts().await > known);
     assert_eq!(seats[3].outcome(paid).await.unwrap(), paid_at);
     // Across the gap that is closed.
-    for height in [1, known, known + 1, known + MISSED] {
+    for height in [1, known, known + 1, point + 1] {
         let proved = seats[3].proved(&committee.genesis, height).await.unwrap();
         assert_eq!(proved, seats[0].header(height).await);
     }

@@ -13,6 +13,7 @@ use quorate_types::{
 };
 
 use super::committee::{Committee, SIZE, Seat, stop_all, until, until_settled};
+use super::past::Past;
 
 /// Position of the member that leaves, and of the one that comes for it.
 const CHANGED: u16 = 3;
@@ -93,17 +94,35 @@ impl Change {
         seats
     }
 
-    /// Runs the first committee to the end of its term, and gives some of its members back the tables that they had shortly before:
-    /// as if they had executed the last commit and never seen its certificate. Nobody runs then.
-    async fn end_without_certificate(&self, of: &[u16]) {
+    /// The first committee has run to the end of its term. Some of its members get back the tables that they had shortly before:
+    /// as if they had executed the last commit and never seen its certificate. Nobody runs.
+    async fn ended_without_certificate(of: &[u16]) -> Self {
+        static PAST: Past = Past::new();
+        let change = Self::new(52, Execution::Ledger);
+        PAST.give(&change.committee, Box::pin(change.run_to_the_end()))
+            .await;
+        for index in of {
+            std::fs::rename(change.tables_before(*index), change.tables(*index)).unwrap();
+        }
+        change
+    }
+
+    fn tables(&self, index: u16) -> PathBuf {
+        self.committee.data_dir(index).join("tables.redb")
+    }
+
+    fn tables_before(&self, index: u16) -> PathBuf {
+        let name = format!("before-{index}.redb");
+        self.committee.directory.path().join(name)
+    }
+
+    async fn run_to_the_end(&self) {
         let seats = self.start_all().await;
         seats[0].submit(self.committee.transfer(0)).await.unwrap();
         until_settled(&seats, 1).await;
         stop_all(seats).await;
-        let tables = |index| self.committee.data_dir(index).join("tables.redb");
-        let before = |index: u16| tables(index).with_extension("before");
-        for index in of {
-            std::fs::copy(tables(*index), before(*index)).unwrap();
+        for index in 0..SIZE {
+            std::fs::copy(self.tables(index), self.tables_before(index)).unwrap();
         }
         let seats = self.start_all().await;
         seats[1].submit(self.next().to_bytes()).await.unwrap();
@@ -113,9 +132,6 @@ impl Change {
             .collect();
         for end in ends {
             end.await.unwrap();
-        }
-        for index in of {
-            std::fs::rename(before(*index), tables(*index)).unwrap();
         }
     }
 
@@ -239,8 +255,7 @@ async fn a_member_leaves_and_another_joins_while_the_chain_runs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_tell_where_the_chain_stands_before_the_first_commit_of_a_term() {
-    let change = Change::new(140, Execution::Ledger);
-    change.end_without_certificate(&[]).await;
+    let change = Change::ended_without_certificate(&[]).await;
     // Alone it commits nothing.
     let seat = change.start(0).await.unwrap();
     let (height, transactions) = (seat.certified().await, seat.transactions().await);
@@ -258,8 +273,7 @@ async fn metrics_tell_where_the_chain_stands_before_the_first_commit_of_a_term()
 /// A backup of the first term is restored. The operator says so once, and the validator may have proposed in the second.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_loss_outlasts_the_term_in_which_it_was_told() {
-    let change = Change::new(142, Execution::Ledger);
-    change.end_without_certificate(&[0, 1, 2]).await;
+    let change = Change::ended_without_certificate(&[0, 1, 2]).await;
     for (index, lost_disk, next_share, asks) in [
         (0, true, "share", "3 of 3 peers"),
         (1, false, "share", "2 of 3 peers"),
@@ -353,9 +367,8 @@ async fn who_misses_the_end_of_a_term_finds_its_way_to_the_next() {
 /// One member is silent, and the one that leaves is the only one that has the last certificate.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_leaves_stays_until_enough_others_know_who_sits() {
-    let change = Change::new(52, Execution::Ledger);
     let stuck = [0, 1];
-    change.end_without_certificate(&stuck).await;
+    let change = Change::ended_without_certificate(&stuck).await;
     let mut waiting = Vec::new();
     for index in stuck {
         std::fs::remove_file(change.committee.data_dir(index).join("term")).unwrap();
@@ -383,8 +396,7 @@ async fn who_leaves_stays_until_enough_others_know_who_sits() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_of_who_sits_is_enough_for_whoever_has_executed_the_last_commit() {
-    let change = Change::new(54, Execution::Ledger);
-    change.end_without_certificate(&[0]).await;
+    let change = Change::ended_without_certificate(&[0]).await;
     // Nobody else runs.
     let started = tokio::time::timeout(PATIENCE, change.start(0)).await;
     let seat = started.expect("it needs nobody").unwrap();

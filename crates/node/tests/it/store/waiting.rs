@@ -9,7 +9,7 @@ use quorate_types::{Execution, Outcome, Receipt};
 
 use super::committee::{Committee, stop_all, until, until_settled};
 use super::database::tables_in;
-use super::sync::{MISSED, reach, start_behind};
+use super::sync::{far_from, reach, start_behind};
 
 /// More transfers than wait while blocks are made.
 const WAITING: u64 = 40;
@@ -142,15 +142,14 @@ async fn what_only_forgotten_blocks_carry_goes_on_after_a_join() {
     })
     .await;
     unheard.node.shutdown().await.unwrap();
-    reach(&members, members[0].certified().await + MISSED).await;
+    let point = far_from(members[0].certified().await);
+    reach(&members, point + 10).await;
     stop_all(members).await;
 
     let committee = committee.calm();
-    let mut members = Vec::new();
-    for index in 0..3 {
-        members.push(committee.start(index).await);
-    }
-    start_behind(&committee).await;
+    let mut members = committee.start_all_but_the_last().await;
+    reach(&members, point + 10).await;
+    start_behind(&committee, point).await;
     members.push(committee.join(3).await);
     until_settled(&members, 5).await;
     for member in &members {

@@ -9,11 +9,12 @@ use quorate_settlement::simulation::QUOTE;
 use quorate_settlement::{Body, SignedOperation};
 use quorate_store::tables::{Batch, Table};
 use quorate_types::{Claim, Encode, Hash32, Height, Outcome, TransactionId};
+use quorate_validator::CHECKPOINT_HEIGHTS;
 
 use super::committee::{Committee, Seat, stop_all, until};
 use super::database::{SINGLE, assert_good, changed, checked, directory, only_fault};
 use super::database::{tables_in, tables_of, verify};
-use super::market::{Market, POINT};
+use super::market::Market;
 use super::sync::reach;
 
 const WITHDRAWALS: Table = Table("withdrawals");
@@ -62,14 +63,7 @@ fn kept_in(committee: &Committee, path: &Path) -> u64 {
 async fn a_withdrawal_is_proved_after_pruning_and_by_who_joins() {
     let market = Market::new(44);
     let committee = &market.committee;
-    let start = async || {
-        let mut seats = Vec::new();
-        for index in 0..3 {
-            seats.push(committee.start(index).await);
-        }
-        seats
-    };
-    let seats = start().await;
+    let seats = committee.start_all_but_the_last().await;
     reach(&seats, 1).await;
     let (mut ids, mut places) = (Vec::new(), Vec::new());
     for sequence in 0..2 {
@@ -79,11 +73,11 @@ async fn a_withdrawal_is_proved_after_pruning_and_by_who_joins() {
         places.push((outcome.height, outcome.inclusion.unwrap().index()));
     }
     let height = places[1].0;
-    for seat in &seats {
-        let written = || async { seat.certified().await >= height + POINT + 10 };
-        until("a checkpoint follows", written).await;
-    }
+    let checkpoint = (height + 10).next_multiple_of(CHECKPOINT_HEIGHTS);
+    reach(&seats, checkpoint + 12).await;
     stop_all(seats).await;
+    let market = market.calm();
+    let committee = &market.committee;
     let first = committee.data_dir(0);
     assert_eq!(kept_in(committee, &first), 2);
 
@@ -127,7 +121,7 @@ async fn a_withdrawal_is_proved_after_pruning_and_by_who_joins() {
         }
     };
     give_from(2);
-    let mut seats = start().await;
+    let mut seats = committee.start_all_but_the_last().await;
     assert!(seats[1].lowest_receipts().await > height);
     seats.push(committee.join(3).await);
     assert!(seats[3].lowest_receipts().await > height);
