@@ -42,18 +42,22 @@ fn header() -> Header {
 
 /// Twins of the largest committee in all rounds that are kept.
 fn blocks() -> Vec<BlockRef> {
-    let rounds = (0..GC_DEPTH_MAX.into()).map(Round);
-    let blocks = rounds.flat_map(|round| {
-        let slots = (0..COMMITTEE_MAX).map(ValidatorIndex);
-        slots.flat_map(move |author| {
-            [0, 255].map(|id| BlockRef {
-                round,
-                author,
-                id: BlockId([id; 32]),
-            })
+    let slots = (0..COMMITTEE_MAX).map(ValidatorIndex);
+    let twins = slots.flat_map(|author| {
+        [0, 255].map(|id| BlockRef {
+            round: Round(0),
+            author,
+            id: BlockId([id; 32]),
         })
     });
-    blocks.collect()
+    let twins: Vec<_> = twins.collect();
+    let mut blocks = twins.repeat(GC_DEPTH_MAX as usize);
+    for (round, blocks) in (0..).zip(blocks.chunks_mut(twins.len())) {
+        for block in blocks {
+            block.round = Round(round);
+        }
+    }
+    blocks
 }
 
 fn committee() -> Committee {

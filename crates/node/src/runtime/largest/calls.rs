@@ -72,6 +72,7 @@ fn largest_block() -> Bytes {
 /// A validator that has the largest of everything.
 struct Largest {
     changed: watch::Sender<u64>,
+    commit: Arc<CommitRecord>,
 }
 
 impl PeerSource for Largest {
@@ -149,7 +150,7 @@ impl SyncSource for Largest {
         _: Height,
         _: usize,
     ) -> Result<Option<Vec<Arc<CommitRecord>>>, ViewError> {
-        Ok(Some(vec![Arc::new(values::commit())]))
+        Ok(Some(vec![self.commit.clone()]))
     }
 
     /// Many entries, or those with the longest values.
@@ -194,8 +195,10 @@ fn chunk(start: Hash32) -> StateChunk {
 
 #[tokio::test]
 async fn the_largest_answer_to_every_call_of_a_peer_is_read() {
+    let commit = Arc::new(values::commit());
     let source = Arc::new(Largest {
         changed: watch::Sender::new(0),
+        commit: commit.clone(),
     });
     let committee = values::term().committee;
     let consensus = ConsensusApi::new(source.clone(), &committee, "test");
@@ -277,7 +280,7 @@ async fn the_largest_answer_to_every_call_of_a_peer_is_read() {
     };
     let answer = for_commits(peer.clone()).get_commits(wanted).await;
     let commits = answer.unwrap().into_inner().commits;
-    assert!(CommitRecord::from_bytes(&commits[0]).unwrap() == values::commit());
+    assert!(CommitRecord::from_bytes(&commits[0]).unwrap() == *commit);
 
     for start in [0, 255].map(|byte| Hash32([byte; 32])) {
         let wanted = GetStateChunkRequest {

@@ -1,5 +1,7 @@
 //! The tables.
 
+use std::collections::BTreeSet;
+use std::ops::Bound;
 use std::path::Path;
 
 use bytes::Bytes;
@@ -107,8 +109,50 @@ fn the_largest_row_of_every_table_is_read_back() {
     let options = TablesOptions::new([0; 32]);
     let tables = Tables::open(folder.path().join("tables"), &options).unwrap();
 
-    // What a validator joins with is what a checkpoint has.
-    let (checkpoint, point, tail) = (values::checkpoint(), values::point(), tail());
+    let (receipts, mut batch) = (receipts(), Batch::new());
+    batch.put(RECEIPTS, [0; 8], encode_receipts(&receipts));
+    let transaction = Bytes::from(vec![255; TRANSACTION_BYTES_MAX as usize]);
+    waiting::put(&tables, &mut batch, [transaction.clone()]).unwrap();
+    let withdrawal = values::withdrawal();
+    withdrawals::put(&mut batch, std::slice::from_ref(&withdrawal));
+    let present = values::term();
+    term::record(&mut batch, &present);
+    let word = present.vouched.clone().unwrap();
+    let words = vec![word.clone(); database::WORDS_BYTES_MAX as usize / word.to_bytes().len()];
+    database::put_imported_words(&mut batch, words.clone());
+    let far = Epoch(u64::from(u32::MAX / 2));
+    batch.put(
+        STATE,
+        StateKey::Duty(piece::term(far)).to_bytes(),
+        word.to_bytes(),
+    );
+    tables.commit(&batch).unwrap();
+    let stored = tables.get(RECEIPTS, &[0; 8]).unwrap().unwrap();
+    assert!(decode_receipts(&stored).unwrap() == receipts);
+    let stored = withdrawals::of(&tables, &withdrawal.receipt().transaction);
+    assert!(stored.unwrap() == Some(withdrawal));
+    assert_eq!(waiting::read(&tables).unwrap(), [transaction]);
+    assert_eq!(term::recorded(&tables).unwrap(), Some(present));
+    assert!(database::imported_words(&tables).unwrap() == words);
+    let up_to = |last| database::stored_words(&tables, Epoch(0)..=last).unwrap();
+    assert!(up_to(Epoch(u64::MAX)) == [word] && up_to(Epoch(far.0 - 1)).is_empty());
+
+    let (parts, point) = (Parts(&tables), values::point());
+    assert!(parts.present(&point).unwrap().is_empty());
+    assert_eq!(parts.point().unwrap(), Some(point.clone()));
+    let chunks = [0, STATE_VALUE_BYTES_MAX as usize].map(values::chunk);
+    let ranges = [0, 255].map(|byte| KeyRange {
+        first: Hash32([byte; 32]),
+        last: Hash32([byte; 32]),
+    });
+    let chunks: Vec<_> = ranges.into_iter().zip(chunks).collect();
+    for (range, chunk) in &chunks {
+        parts.keep(range, chunk).unwrap();
+    }
+    assert!(parts.chunks().unwrap() == chunks);
+
+    // What a validator joins with is what a checkpoint has. It comes last: whatever is done beside a row so large moves all of it.
+    let (checkpoint, tail) = (values::checkpoint(), tail());
     let value = vec![255; STATE_VALUE_BYTES_MAX as usize];
     let entries = [(StateKey::Account(AccountId([255; 32])), value)];
     let replay_from = Position {
@@ -138,65 +182,23 @@ fn the_largest_row_of_every_table_is_read_back() {
     assert_eq!(restored.lowest, header.height);
     assert!(Archive::state_entries(&tables).unwrap() == entries);
 
-    let (receipts, mut batch) = (receipts(), Batch::new());
-    batch.put(RECEIPTS, [0; 8], encode_receipts(&receipts));
-    let transaction = Bytes::from(vec![255; TRANSACTION_BYTES_MAX as usize]);
-    waiting::put(&tables, &mut batch, [transaction.clone()]).unwrap();
-    let withdrawal = values::withdrawal();
-    withdrawals::put(&mut batch, std::slice::from_ref(&withdrawal));
-    let present = values::term();
-    term::record(&mut batch, &present);
-    let word = present.vouched.clone().unwrap();
-    let words = vec![word.clone(); database::WORDS_BYTES_MAX as usize / word.to_bytes().len()];
-    database::put_imported_words(&mut batch, words.clone());
-    let far = Epoch(u64::from(u32::MAX / 2));
-    batch.put(
-        STATE,
-        StateKey::Duty(piece::term(far)).to_bytes(),
-        word.to_bytes(),
-    );
-    tables.commit(&batch).unwrap();
-    let stored = tables.get(RECEIPTS, &[0; 8]).unwrap().unwrap();
-    assert!(decode_receipts(&stored).unwrap() == receipts);
-    let stored = withdrawals::of(&tables, &withdrawal.receipt().transaction);
-    assert!(stored.unwrap() == Some(withdrawal));
-    assert_eq!(waiting::read(&tables).unwrap(), [transaction]);
-    assert_eq!(term::recorded(&tables).unwrap(), Some(present));
-    assert!(database::imported_words(&tables).unwrap() == words);
-    let up_to = |last| database::stored_words(&tables, Epoch(0)..=last).unwrap();
-    assert!(up_to(Epoch(u64::MAX)) == [word] && up_to(Epoch(far.0 - 1)).is_empty());
-
-    let parts = Parts(&tables);
-    assert!(parts.present(&point).unwrap().is_empty());
-    assert_eq!(parts.point().unwrap(), Some(point));
-    let chunks = [0, STATE_VALUE_BYTES_MAX as usize].map(values::chunk);
-    let ranges = [0, 255].map(|byte| KeyRange {
-        first: Hash32([byte; 32]),
-        last: Hash32([byte; 32]),
-    });
-    let chunks: Vec<_> = ranges.into_iter().zip(chunks).collect();
-    for (range, chunk) in &chunks {
-        parts.keep(range, chunk).unwrap();
-    }
-    assert!(parts.chunks().unwrap() == chunks);
-
     let (mut names, mut keys) = (Vec::new(), Vec::new());
     find_rows(
         Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/src/runtime")),
         &mut names,
         &mut keys,
     );
-    let table = |name: &String| Table(name.clone().leak());
-    let has = |key: &String| {
-        let mut tables_with = names
-            .iter()
-            .map(|name| tables.get(table(name), key.as_bytes()));
-        tables_with.any(|value| value.unwrap().is_some())
-    };
-    let empty = names
-        .iter()
-        .filter(|name| tables.last(table(name)).unwrap().is_none());
-    let absent = keys.iter().filter(|key| !has(key));
+    let (mut filled, mut present) = (BTreeSet::new(), BTreeSet::new());
+    for name in names.iter().collect::<BTreeSet<_>>() {
+        let all = (Bound::Unbounded, Bound::Unbounded);
+        let rows = tables.range(Table(name.clone().leak()), all, usize::MAX);
+        for (key, _) in rows.unwrap() {
+            filled.insert(name);
+            present.insert(key);
+        }
+    }
+    let empty = names.iter().filter(|name| !filled.contains(name));
+    let absent = keys.iter().filter(|key| !present.contains(key.as_bytes()));
     let mut unread: Vec<&String> = empty.chain(absent).collect();
     unread.sort_unstable();
     assert_eq!(unread, OF_ONE_LENGTH);
