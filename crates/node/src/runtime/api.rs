@@ -219,6 +219,9 @@ impl LedgerView for Service {
     }
 
     async fn certificates(&self, from: Height, count: u32) -> Result<Vec<Certificate>, ViewError> {
+        if let Some(certificates) = self.shared.archive.certificates_at_hand(from, count) {
+            return Ok(certificates);
+        }
         self.read(Lane::Reads, move |shared| certificates(shared, from, count))
             .await
     }

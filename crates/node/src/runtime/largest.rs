@@ -3,4 +3,4 @@
 mod calls;
 mod rows;
 #[path = "../../../sync/tests/it/values.rs"]
-mod values;
+pub(super) mod values;
