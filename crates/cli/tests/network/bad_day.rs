@@ -110,7 +110,7 @@ fn fill(filler: &mut File) {
 
 /// Every validator has everything that a client was told of, where the client was told.
 async fn require_all(committee: &Committee, paid: &[Paid]) {
-    for index in ALL {
+    let ask = async |index| {
         let mut client = SubmitServiceClient::new(connect(committee.public(index)).await.unwrap());
         for paid in paid {
             let request = GetOutcomeRequest {
@@ -122,15 +122,16 @@ async fn require_all(committee: &Committee, paid: &[Paid]) {
             };
             assert_eq!(outcome.height, paid.height, "validator {index}: {paid:?}");
         }
-    }
+    };
+    tokio::join!(ask(CROWDED), ask(FULL), ask(TWICE), ask(NAMED));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_acknowledged_is_lost_on_a_bad_day() {
     open_files::raise();
     let mut committee = Committee::lay_out();
-    // A day is bad by the clock, however many blocks it has.
-    committee.pace(|pacing| (pacing.busy_interval_ms, pacing.idle_interval_ms) = (250, 250));
+    // A day is bad by the clock, however many blocks it has: the full disk misses more than lie between two checkpoints.
+    committee.pace(|pacing| (pacing.busy_interval_ms, pacing.idle_interval_ms) = (400, 400));
     let _silent = name(&committee);
     let small = committee.path(&format!("validator-{FULL}/data"));
     std::fs::create_dir_all(&small).unwrap();

@@ -11,21 +11,22 @@ use quorate_rpc::beacon::v1::GetBeaconRequest;
 use serde_json::Value;
 
 use crate::anchor::anchor_files;
-use crate::committee::{Committee, finished, hurried, until, usual};
+use crate::committee::{Committee, finished, leisurely, slow, until};
 use crate::db::move_history;
 use crate::fork::report_fork;
-use crate::layout::pace;
-use crate::pair::{ALL, Shard, lay_out, write_swap};
+use crate::layout::{network_with_shared_keys, pace};
+use crate::pair::{ALL, Shard, write_swap};
 use crate::pinned::Pinned;
-use crate::reseat::epoch;
+use crate::reseat::until_in_epoch;
 
 /// What a refusal by a validator ends with, a proof that proves nothing, and a question that an endpoint does not answer.
 const REJECTED: Option<i32> = Some(10);
 const UNVERIFIED: Option<i32> = Some(5);
 const UNANSWERED: Option<i32> = Some(4);
-/// Heights of a devnet's beacon until its first draw, and from there to the record if a shard is missing. Newcomers have half of those.
-const EPOCH_HEIGHTS: u64 = 300;
-const TURN_HEIGHTS: u64 = 1_000;
+/// Heights of the beacon until its first draw, and from there to the record if a shard is missing. Newcomers have half of those.
+/// At the slow pace that leaves half a minute to join, and more for the shard's next key.
+const EPOCH_HEIGHTS: u64 = 120;
+const TURN_HEIGHTS: u64 = 400;
 
 struct Beacon {
     committee: Committee,
@@ -38,11 +39,13 @@ impl Beacon {
         Self { committee }
     }
 
-    /// Gets to a height that is far off as fast as it can, and goes on from there at the pace of a chain with nothing to do.
+    /// Gets to a height that is far off quickly, yet not so quickly that it runs far beyond, and goes on from there slowly.
     async fn hurry_to(&mut self, height: u64) {
-        start_again(&mut self.committee, hurried);
+        start_again(&mut self.committee, |pacing| {
+            (pacing.busy_interval_ms, pacing.idle_interval_ms) = (15, 15);
+        });
         self.committee.reach(&[0], height).await;
-        start_again(&mut self.committee, usual);
+        start_again(&mut self.committee, slow);
         self.committee.reach(&ALL, height).await;
     }
 
@@ -139,7 +142,10 @@ async fn a_shards_genesis_verifies_rounds(beacon: &Beacon, shard: &Shard) {
 async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path();
-    lay_out(root);
+    network_with_shared_keys(root, |rules| {
+        (rules.epoch_length, rules.turn_length) = (EPOCH_HEIGHTS, TURN_HEIGHTS);
+    });
+    pace(&root.join("beacon"), slow);
     let http = listen_http(&root.join("beacon/validator-3/validator.toml"));
     // Hardly any heights pass there by themselves, until its members have named the next ones twice.
     pace(&root.join("shard-1"), |it| it.idle_interval_ms = 2_000);
@@ -187,7 +193,9 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     beacon.hurry_to(EPOCH_HEIGHTS).await;
     let drawn = async || sits(&beacon.validator(&["list"]).1);
     until("the next draw", || beacon.committee.log(0), drawn).await;
-    let drawn = beacon.committee.highest(&ALL).await;
+    let record = beacon.validator(&["list"]).1["due_height"]
+        .as_u64()
+        .unwrap();
 
     a_shards_genesis_verifies_rounds(&beacon, &one).await;
 
@@ -264,15 +272,14 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert_eq!(got["shard"], 0);
 
     // Nobody has told the shard anything. It goes over without the newcomer, which has no process.
-    beacon.hurry_to(drawn + TURN_HEIGHTS / 2).await;
+    beacon.hurry_to(record - TURN_HEIGHTS / 2).await;
     let log = || one.committee.log(1);
     let has_begun = async || log().contains("the key is being reshared");
     until("the word without the newcomer", log, has_begun).await;
-    start_again(&mut one.committee, usual);
+    start_again(&mut one.committee, leisurely);
     beacon.until_told_of_a_successor().await;
-    beacon.hurry_to(drawn + TURN_HEIGHTS).await;
-    let turned = async || epoch(&one.committee, 1).await >= Some(1);
-    until("the shard's turn", || one.committee.log(1), turned).await;
+    beacon.hurry_to(record).await;
+    until_in_epoch(&one.committee, &[1], 1).await;
     let status = ["--json", "--endpoint", &endpoint, "epoch", "status"];
     let status = finished(&[&status[..], &["--genesis", &genesis]].concat());
     let status: Value = serde_json::from_slice(&status.stdout).unwrap();
@@ -325,5 +332,6 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     anchor_files(&first_term, &beacon.committee, &one.committee).await;
     pin.in_a_later_term();
     report_fork(root, &beacon.committee, &one.committee).await;
+    drop(beacon);
     move_history(&mut one.committee).await;
 }

@@ -7,14 +7,16 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use quorate_files::config::{Config, Listen, PacingConfig};
 use quorate_rpc::admin::v1::ListEvidenceRequest;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
+use quorate_rpc::common::v1::ServiceInfo;
+use quorate_rpc::ledger::v1::GetServiceInfoRequest;
 use quorate_rpc::ledger::v1::ListCertificatesRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
-use quorate_rpc::ledger::v1::{GetServiceInfoRequest, GetServiceInfoResponse};
 use tempfile::TempDir;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
@@ -32,13 +34,20 @@ pub(crate) struct Committee {
     /// What is removed with it, if it is its own.
     _directory: Option<TempDir>,
     children: Vec<Option<Child>>,
+    /// Each configuration as it was last read, and its listeners: to parse it costs more than to ask a validator.
+    parsed: Mutex<BTreeMap<usize, (String, Listen)>>,
 }
 
 impl Committee {
     /// Lays out a network and starts nothing. All of these have the same keys, and some the same chain: a foreign one takes
-    /// [`Self::lay_out_with`].
+    /// [`Self::foreign`].
     pub(crate) fn lay_out() -> Self {
         Self::temporary(layout::with_shared_keys)
+    }
+
+    /// The same of another committee.
+    pub(crate) fn foreign() -> Self {
+        Self::temporary(layout::with_foreign_keys)
     }
 
     /// The same with keys of its own, by any program and with more arguments.
@@ -53,6 +62,7 @@ impl Committee {
             root: directory.path().to_owned(),
             _directory: Some(directory),
             children: (0..4).map(|_| None).collect(),
+            parsed: Mutex::default(),
         }
     }
 
@@ -62,6 +72,7 @@ impl Committee {
             root,
             _directory: None,
             children: (0..4).map(|_| None).collect(),
+            parsed: Mutex::default(),
         }
     }
 
@@ -94,7 +105,14 @@ impl Committee {
     }
 
     pub(crate) fn listen(&self, index: usize) -> Listen {
-        Config::read(&self.config(index)).unwrap().listen
+        let path = self.config(index);
+        let text = std::fs::read_to_string(&path).unwrap();
+        let mut parsed = self.parsed.lock().unwrap();
+        if parsed.get(&index).is_none_or(|(known, _)| *known != text) {
+            let listen = Config::read(&path).unwrap().listen;
+            parsed.insert(index, (text, listen));
+        }
+        parsed[&index].1.clone()
     }
 
     /// The last validator's metrics.
@@ -185,28 +203,52 @@ impl Committee {
 
     /// The highest certified height of a validator; `None` while it does not answer.
     pub(crate) async fn head(&self, index: usize) -> Option<u64> {
-        let answer: Result<GetServiceInfoResponse, Status> = async {
-            let mut ledger = LedgerServiceClient::new(connect(self.public(index)).await?);
-            Ok(ledger
-                .get_service_info(GetServiceInfoRequest {})
-                .await?
-                .into_inner())
+        self.info(index, &mut None).await?.head_height
+    }
+
+    /// What a validator says of itself; `None` while it does not answer. A connection that brings an answer is `kept`.
+    pub(crate) async fn info(
+        &self,
+        index: usize,
+        kept: &mut Option<Channel>,
+    ) -> Option<ServiceInfo> {
+        let channel = match kept.take() {
+            Some(channel) => channel,
+            None => connect(self.public(index)).await.ok()?,
+        };
+        let mut ledger = LedgerServiceClient::new(channel.clone());
+        let answer = ledger
+            .get_service_info(GetServiceInfoRequest {})
+            .await
+            .ok()?;
+        *kept = Some(channel);
+        answer.into_inner().info
+    }
+
+    /// Waits until each of the validators says so of itself.
+    pub(crate) async fn until_all(
+        &self,
+        indices: &[usize],
+        what: &str,
+        so: impl Fn(ServiceInfo) -> bool,
+    ) {
+        for &index in indices {
+            let mut kept = None;
+            let is_so = async || self.info(index, &mut kept).await.is_some_and(&so);
+            until(
+                &format!("validator {index} {what}"),
+                || self.log(index),
+                is_so,
+            )
+            .await;
         }
-        .await;
-        answer.ok()?.info?.head_height
     }
 
     /// Waits until the validators have certified `height`.
     pub(crate) async fn reach(&self, indices: &[usize], height: u64) {
-        for &index in indices {
-            let what = format!("validator {index} at height {height}");
-            until(
-                &what,
-                || self.log(index),
-                async || self.head(index).await >= Some(height),
-            )
+        let is_there = |info: ServiceInfo| info.head_height >= Some(height);
+        self.until_all(indices, &format!("at height {height}"), is_there)
             .await;
-        }
     }
 
     /// The highest height that any of the validators has certified.
@@ -280,6 +322,16 @@ pub(crate) fn usual(pacing: &mut PacingConfig) {
 pub(crate) fn hurried(pacing: &mut PacingConfig) {
     usual(pacing);
     pacing.idle_interval_ms = pacing.busy_interval_ms;
+}
+
+/// Few blocks while nobody pays: for tests that wait for timers, ceremonies and commands. Payments make heights where many are needed.
+pub(crate) fn leisurely(pacing: &mut PacingConfig) {
+    (pacing.busy_interval_ms, pacing.idle_interval_ms) = (60, 400);
+}
+
+/// Few blocks even while somebody pays: for tests that do so all the time.
+pub(crate) fn slow(pacing: &mut PacingConfig) {
+    (pacing.busy_interval_ms, pacing.idle_interval_ms) = (250, 250);
 }
 
 /// The program, with no environment and no standard streams but those that are asked for.

@@ -12,7 +12,8 @@ use quorate_node::net::free_address;
 use quorate_rpc::ledger::v1::GetTermRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 
-use crate::committee::{Committee, until};
+use crate::committee::{Committee, leisurely, until};
+use crate::feeder::Feeder;
 use crate::handover::identity;
 use crate::reseat::{doctor, name_the_same, until_in_epoch, until_said};
 use crate::systemd::Systemd;
@@ -45,6 +46,7 @@ fn copy_of_last(committee: &Committee, root: &Path) -> Committee {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_copy_does_not_take_the_next_share_of_a_validator() {
     let (mut committee, elsewhere) = (Committee::lay_out(), tempfile::tempdir().unwrap());
+    committee.pace(leisurely);
     let mut copy = copy_of_last(&committee, elsewhere.path());
     ALL.into_iter().for_each(|index| committee.run(index));
     committee.reach(&ALL, 5).await;
@@ -81,8 +83,11 @@ async fn an_old_copy_does_not_take_the_next_share_of_a_validator() {
     };
     let theirs = key().await;
     committee.run(3);
+    // An enrolment stands for some heights, and payments make them.
+    let feeder = Feeder::start(&committee, 0);
     let is_replaced = async || key().await != theirs;
     until("its own key", || committee.log(3), is_replaced).await;
+    drop(feeder);
     until_said(&committee, "enrolled with a key that it does not have").await;
     name_the_same(&committee);
     until_in_epoch(&committee, &ALL, 3).await;

@@ -21,6 +21,8 @@ async fn idle_clients_leave_a_validator_the_files_that_it_needs() {
     open_files::raise();
     let mut committee = Committee::lay_out();
     committee.pace(usual);
+    // Clients wait for places by the clock.
+    committee.pace(|pacing| pacing.idle_interval_ms = 400);
     let path = committee.config(0);
     let mut config = Config::read(&path).unwrap();
     config.pruning.segment_bytes = 64 << 10;

@@ -61,7 +61,6 @@ pub(crate) async fn move_history(committee: &mut Committee) {
         .await;
     drop(feeder);
     stop(committee).await;
-    committee.kill(3);
     let [from, to] = [0, 3].map(|index| committee.config(index).display().to_string());
     let file = committee.path("chain.export").display().to_string();
     let (code, _, story) = db(&["export", "--config", &from, "--out", &file]);
@@ -72,18 +71,21 @@ pub(crate) async fn move_history(committee: &mut Committee) {
     require_imported(&to, &file);
 }
 
-/// Stops the first validator in good order.
+/// Stops the first validator in good order, and kills the others.
 async fn stop(committee: &mut Committee) {
     let child = committee.take(0);
     let pid = Pid::from_raw(child.id().try_into().unwrap());
     kill(pid, Signal::SIGTERM).unwrap();
     ended(child).await;
+    (1..4).for_each(|index| committee.kill(index));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_directory_is_checked_written_out_and_read_in() {
     let mut committee = Committee::start_paced(hurried);
-    committee.reach(&[0, 1, 2, 3], 200).await;
+    committee
+        .reach(&[0, 1, 2, 3], CHECKPOINT_HEIGHTS + 20)
+        .await;
     let config = committee.config(0).display().to_string();
     let (code, _, story) = db(&["verify", "--config", &config]);
     assert_eq!(code, Some(17), "{story}");
@@ -118,7 +120,6 @@ async fn a_directory_is_checked_written_out_and_read_in() {
     assert_eq!(code, Some(0), "{story}");
     assert_eq!(serde_json::from_str::<Value>(&checked).unwrap(), facts);
 
-    committee.kill(3);
     let config = committee.config(3).display().to_string();
     let (code, _, story) = db(&["import", "--config", &config, &file]);
     assert_eq!(code, Some(3), "{story}");

@@ -129,10 +129,11 @@ async fn a_hold_ends_when_who_decides_is_back() {
     // Once, and not again from whoever comes back.
     one.committee.run(DOWN);
     two.committee.run(DOWN);
-    for shard in [&one, &two] {
+    let go_on = async |shard: &Shard| {
         let height = shard.committee.highest(&[0]).await;
         shard.committee.reach(&ALL, height + 20).await;
-    }
+    };
+    tokio::join!(go_on(&one), go_on(&two));
     let left = (FUNDS - PAID - 1 - 2 - 30 + 5 - 2).to_string();
     let shown = [&one, &two].map(Shard::shown);
     assert_eq!(

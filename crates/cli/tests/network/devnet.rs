@@ -54,6 +54,7 @@ fn a_devnet_commits_certifies_and_passes_its_own_checks() {
         "--data-dir",
     ])
     .arg(directory.path())
+    .args(UNHURRIED)
     .stdout(Stdio::piped())
     .stderr(Stdio::piped())
     .output()
@@ -231,7 +232,7 @@ async fn the_operators_commands_answer_with_proof() {
     assert_eq!(info["execution"], "ledger");
 
     // A certificate of this chain is nothing under another chain's genesis.
-    let stranger = Committee::lay_out_with(quorate(&[]), &[]);
+    let stranger = Committee::foreign();
     let other = stranger.path("genesis.json").display().to_string();
     let fooled = finished(&["certificate", "verify", &file, "--genesis", &other]);
     assert_eq!(
@@ -327,7 +328,10 @@ async fn what_a_devnet_prints_for_other_terminals_pays_and_verifies() {
     );
     assert_eq!(paid["fee"], serde_json::json!({ "asset": 0, "atoms": "1" }));
     assert_eq!(json(&typed(&certificate))["verified"], true);
-    drop(devnet);
+
+    // Its validators do not outlive a devnet that is killed.
+    devnet.process.kill().unwrap();
+    devnet.process.wait().unwrap();
     all_gone(pids).await;
 }
 
@@ -437,13 +441,4 @@ async fn ctrl_c_ends_a_bench_that_computes_without_a_pause() {
     process.kill().unwrap();
     let ended = process.wait().unwrap();
     assert_eq!(ended.signal(), Some(Signal::SIGINT as i32));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn validators_do_not_outlive_a_killed_devnet() {
-    let mut devnet = Endless::start();
-    let pids = devnet.pids().await;
-    devnet.process.kill().unwrap();
-    devnet.process.wait().unwrap();
-    all_gone(pids).await;
 }

@@ -11,7 +11,7 @@ use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use serde_json::Value;
 
-use crate::committee::{Committee, finished, hurried, telling, until};
+use crate::committee::{Committee, finished, hurried, leisurely, telling, until};
 
 /// What the doctor says of validator 0 with a configuration that differs from its own.
 struct Report {
@@ -125,6 +125,7 @@ fn what_is_wrong_with_files_and_listeners_is_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_wrong_with_peers_and_other_processes_is_named() {
     let mut committee = Committee::lay_out();
+    committee.pace(leisurely);
     (1..4).for_each(|index| committee.run(index));
     committee.reach(&[1, 2, 3], 1).await;
     let sound = doctor(&committee, |_| {});

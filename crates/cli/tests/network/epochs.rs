@@ -9,7 +9,7 @@ use quorate_files::genesis_file;
 use quorate_rpc::ledger::v1::GetServiceInfoRequest;
 use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 
-use crate::committee::{Committee, ended, finished, quorate, until};
+use crate::committee::{Committee, ended, finished, quorate, slow, until};
 use crate::feeder::Feeder;
 use crate::forger::forger;
 use crate::handover::{CHEAP, newcomer, reshare, run, seat, seats};
@@ -250,7 +250,7 @@ fn name_at_a_liar(committee: &Committee, newcomer: &Peer) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_chain_goes_on_with_another_committee() {
-    let mut committee = Committee::start();
+    let mut committee = Committee::start_paced(slow);
     let feeder = Feeder::start(&committee, 0);
     committee.reach(&ALL, 5).await;
 

@@ -5,10 +5,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
+use quorate_console::genesis::bound;
 use quorate_files::config::{Config, PacingConfig};
 use quorate_files::genesis_file;
 use quorate_node::net::free_address;
 use quorate_node::time::unix_millis;
+use quorate_types::BeaconRules;
 
 use crate::kept::Kept;
 
@@ -21,6 +23,7 @@ const LOCAL: &str = "127.0.0.1:";
 
 /// In memory, since nobody would remove the directory of a static.
 static CHAIN: LazyLock<Kept> = LazyLock::new(|| remember(&[]));
+static FOREIGN: LazyLock<Kept> = LazyLock::new(|| remember(&[]));
 static TWO_SHARDS: LazyLock<Kept> = LazyLock::new(|| remember(&["--shards", "2"]));
 
 fn remember(more: &[&str]) -> Kept {
@@ -74,9 +77,33 @@ pub(crate) fn with_shared_keys(root: &Path) {
     std::fs::write(path, genesis_file::to_text(&genesis)).unwrap();
 }
 
+/// Lays out a chain whose committee is another one.
+pub(crate) fn with_foreign_keys(root: &Path) {
+    copy(&FOREIGN, root);
+}
+
 /// Lays out two shards, and a beacon whose rounds of randomness may be overdue.
 pub(crate) fn shards_with_shared_keys(root: &Path) {
     copy(&TWO_SHARDS, root);
+}
+
+/// Lays out two shards, and a beacon that begins now, under rules that may differ from a devnet's.
+pub(crate) fn network_with_shared_keys(root: &Path, change: impl FnOnce(&mut BeaconRules)) {
+    copy(&TWO_SHARDS, root);
+    let paths = ["shard-1", "shard-2", "beacon"].map(|it| root.join(it).join("genesis.json"));
+    let [one, two, mut beacon] = paths.each_ref().map(|path| {
+        let mut alone = genesis_file::read(path).unwrap();
+        alone.network = None;
+        alone
+    });
+    beacon.rounds.as_mut().unwrap().genesis_time = unix_millis() / 1_000;
+    change(&mut beacon.beacon.as_mut().unwrap().rules);
+    for (path, genesis) in paths
+        .iter()
+        .zip(bound(vec![one, two], Some(beacon)).unwrap())
+    {
+        std::fs::write(path, genesis_file::to_text(&genesis)).unwrap();
+    }
 }
 
 /// No other copy ever has one of its ports.

@@ -25,8 +25,9 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use crate::committee::{Committee, connect, finished, until};
-use crate::pair::{ALL, lay_out};
+use crate::committee::{Committee, connect, finished, leisurely, until};
+use crate::layout::{network_with_shared_keys, pace};
+use crate::pair::ALL;
 
 /// The members that keep to the rules: a quorum.
 const HONEST: [usize; 3] = [0, 1, 2];
@@ -166,7 +167,8 @@ fn told(arguments: &[&str]) -> Value {
 async fn a_member_that_signs_two_blocks_of_a_round_is_ejected_by_the_validators_alone() {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path();
-    lay_out(root);
+    network_with_shared_keys(root, |_| {});
+    pace(root, leisurely);
     let mut beacon = Committee::at(root.join("beacon"));
     let mut shard = Committee::at(root.join("shard-1"));
     let liar = Liar::start(&shard.config(3)).await;

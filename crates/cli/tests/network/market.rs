@@ -8,6 +8,9 @@ use serde_json::Value;
 
 use crate::committee::{quorate, telling};
 
+/// As many rounds a second as the market counts on.
+const PACE: [&str; 2] = ["--busy-interval-ms", "33"];
+
 fn run(arguments: &[&str]) -> Output {
     let mut command = quorate(arguments);
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -19,7 +22,8 @@ fn a_market_goes_through_its_prices_and_is_the_same_as_its_copy() {
     let directory = tempfile::tempdir().unwrap();
     let log = directory.path().join("market.log");
     let log = log.to_str().unwrap();
-    let ran = run(&["devnet", "--market", "--seconds", "12", "--log", log]);
+    let devnet = ["devnet", "--market", "--seconds", "12", "--log", log];
+    let ran = run(&[&devnet[..], &PACE].concat());
     let error = String::from_utf8_lossy(&ran.stderr);
     // Whether somebody is liquidated so soon depends on the machine. That is looked at last, after all is proved and compared.
     let was_short = ran.status.code() == Some(7) && error.contains("give it more time");
@@ -34,7 +38,8 @@ fn a_market_goes_through_its_prices_and_is_the_same_as_its_copy() {
 
 #[test]
 fn a_market_that_is_ended_early_is_checked_and_summed_up() {
-    let devnet = telling(&["--json", "devnet", "--market"], " operations  price");
+    let devnet = [&["--json", "devnet", "--market"][..], &PACE].concat();
+    let devnet = telling(&devnet, " operations  price");
     kill(
         Pid::from_raw(devnet.id().try_into().unwrap()),
         Signal::SIGINT,

@@ -8,7 +8,7 @@ use quorate_files::config::Config;
 use quorate_node::net::free_address;
 use quorate_types::{Encode, Epoch};
 
-use crate::committee::{Committee, finished, quorate, until};
+use crate::committee::{Committee, finished, until};
 use crate::forger::forger;
 use crate::handover::identity;
 
@@ -48,7 +48,7 @@ fn enrolling(own: &Committee) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn another_chain_a_wrong_listener_and_a_taken_port_are_named() {
     let mut own = Committee::lay_out();
-    let mut other = Committee::lay_out_with(quorate(&[]), &[]);
+    let mut other = Committee::foreign();
     for committee in [&mut own, &mut other] {
         committee.run(0);
         let answers = async || committee.head(0).await.is_some();

@@ -159,11 +159,6 @@ pub(crate) fn swap(one: &Shard, two: &Shard) -> String {
     file
 }
 
-/// Lays out both shards, and a beacon that begins now.
-pub(crate) fn lay_out(root: &Path) {
-    layout::with_own_keys(&mut quorate(&[]), root, &["--shards", "2"]);
-}
-
 /// Lays both shards out and starts them.
 pub(crate) async fn start(root: &Path) -> [Shard; 2] {
     layout::shards_with_shared_keys(root);

@@ -6,7 +6,7 @@ use quorate_files::config::Config;
 
 use crate::committee::{Committee, ended, finished, quorate, until};
 use crate::handover::{identity, newcomer, run};
-use crate::reseat::epoch;
+use crate::reseat::{epoch, until_in_epoch};
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 /// Who is off, and in whose place the newcomer sits.
@@ -21,13 +21,7 @@ async fn turn(committee: &Committee, next: u64, change: &[&str]) {
         let chain = ["--genesis", "genesis.json", "--endpoint", &endpoint];
         run(committee, &[&name[..], &chain, change].concat());
     }
-    for index in 0..OFF {
-        let story = || committee.log(index);
-        until("the next term", story, async || {
-            epoch(committee, index).await >= Some(next)
-        })
-        .await;
-    }
+    until_in_epoch(committee, &ALL[..OFF], next).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

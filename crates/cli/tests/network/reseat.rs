@@ -13,12 +13,11 @@ use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, Passphrase, is_erased};
 use quorate_rpc::admin::v1::ShutdownRequest;
 use quorate_rpc::admin::v1::admin_service_client::AdminServiceClient;
-use quorate_rpc::ledger::v1::GetServiceInfoRequest;
-use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::submit::v1::SubmitTransactionRequest;
 use quorate_types::{DomainTag, Duty, Encode, Epoch, IdentitySignature, Seats};
 
-use crate::committee::{Committee, connect, ended, finished, quorate, until};
+use crate::committee::{Committee, connect, ended, finished, leisurely, quorate, until};
+use crate::feeder::Feeder;
 use crate::handover::{identity, run};
 use crate::systemd::Systemd;
 
@@ -26,9 +25,7 @@ const ALL: [usize; 4] = [0, 1, 2, 3];
 
 /// The epoch that a validator sits in; none while it does not answer.
 pub(crate) async fn epoch(committee: &Committee, index: usize) -> Option<u64> {
-    let mut ledger = LedgerServiceClient::new(connect(committee.public(index)).await.ok()?);
-    let answer = ledger.get_service_info(GetServiceInfoRequest {}).await;
-    answer.ok()?.into_inner().info?.epoch
+    committee.info(index, &mut None).await?.epoch
 }
 
 /// The operators of the first three members ask for fresh shares.
@@ -44,13 +41,16 @@ pub(crate) fn name_the_same(committee: &Committee) {
 }
 
 pub(crate) async fn until_in_epoch(committee: &Committee, indices: &[usize], wanted: u64) {
-    for &index in indices {
-        let story = || committee.log(index);
-        until("a term", story, async || {
-            epoch(committee, index).await >= Some(wanted)
-        })
+    let what = format!("in epoch {wanted}");
+    committee
+        .until_all(indices, &what, |info| info.epoch >= Some(wanted))
         .await;
-    }
+}
+
+/// Waits for a turn in which the last member does not deal. Payments make the heights after which another one does in its place.
+async fn turn_without_the_last(committee: &Committee, epoch: u64) {
+    let _feeder = Feeder::start(committee, 0);
+    until_in_epoch(committee, &[0, 1, 2], epoch).await;
 }
 
 /// The last validator gets a passphrase of its own, also on the keys that it has made for itself.
@@ -358,7 +358,7 @@ async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
-    let mut committee = Committee::start();
+    let mut committee = Committee::start_paced(leisurely);
     committee.reach(&ALL, 5).await;
     name_the_same(&committee);
     until_in_epoch(&committee, &ALL, 1).await;
@@ -411,13 +411,16 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     std::fs::rename(&keys, &first).unwrap();
     lose_disk(&mut committee);
     committee.run_with(3, &["--lost-disk"]);
+    // An enrolment stands for some heights, and payments make them.
+    let feeder = Feeder::start(&committee, 0);
     until_said(&committee, "enrols for the next committee").await;
+    drop(feeder);
     until_said(&committee, "enrolled for the next committee").await;
 
     // The next shares are made for the second key, and it comes back with the first.
     lose_disk(&mut committee);
     name_the_same(&committee);
-    until_in_epoch(&committee, &[0, 1, 2], 2).await;
+    turn_without_the_last(&committee, 2).await;
     std::fs::create_dir(&config.data_dir).unwrap();
     std::fs::rename(&first, &keys).unwrap();
     committee.run_with(3, &["--stand-by"]);
@@ -425,6 +428,7 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
     until_said(&committee, "enrolled for the next committee").await;
 
     name_the_same(&committee);
+    turn_without_the_last(&committee, 3).await;
     until_in_epoch(&committee, &ALL, 3).await;
     let admin = format!("http://{}", committee.listen(3).admin);
     let is_ready = || {
@@ -443,7 +447,7 @@ async fn a_member_that_has_lost_its_share_gets_one_with_a_later_turn() {
 /// Whoever is lost needs answers of all three others, and one of them is off.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_disk_counts_for_no_share_that_was_made_after_it() {
-    let mut committee = Committee::start();
+    let mut committee = Committee::start_paced(leisurely);
     committee.reach(&ALL, 5).await;
     let mut config = Config::read(&committee.config(3)).unwrap();
     config.enrol_at = Some(committee.public(1));
@@ -478,7 +482,7 @@ async fn turn_and_lose_the_first(committee: &mut Committee, epoch: u64) {
     let last = Pid::from_raw(committee.pid(3).cast_signed());
     kill(last, Signal::SIGSTOP).unwrap();
     name_the_same(committee);
-    until_in_epoch(committee, &[0, 1, 2], epoch).await;
+    turn_without_the_last(committee, epoch).await;
     committee.kill(0);
     kill(last, Signal::SIGCONT).unwrap();
 }
@@ -486,7 +490,7 @@ async fn turn_and_lose_the_first(committee: &mut Committee, epoch: u64) {
 /// All have lost power, and the one that had not made its share yet is back long before the others.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_without_its_share_waits_for_those_who_have_the_dealings() {
-    let mut committee = Committee::start();
+    let mut committee = Committee::start_paced(leisurely);
     committee.reach(&ALL, 5).await;
     // The ceremony waits for everybody's enrolment: the last member goes away between its own and the third one's.
     committee.kill(2);
@@ -496,12 +500,14 @@ async fn a_member_without_its_share_waits_for_those_who_have_the_dealings() {
     until("three enrolments", story, async || story().contains(&waits)).await;
     committee.kill(3);
     committee.run(2);
-    until_in_epoch(&committee, &[0, 1, 2], 1).await;
+    turn_without_the_last(&committee, 1).await;
     (0..3).for_each(|index| committee.kill(index));
     let [theirs, own] =
         [0, 3].map(|index| Config::read(&committee.config(index)).unwrap().data_dir);
     std::fs::copy(theirs.join("term"), own.join("term")).unwrap();
 
+    // From here on it waits by the clock.
+    committee.pace(|pacing| pacing.idle_interval_ms = 1_000);
     committee.run(3);
     until_said(&committee, "standing by").await;
     (0..3).for_each(|index| committee.run(index));

@@ -10,7 +10,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tokio::task::JoinHandle;
 
-use crate::committee::{Committee, ended, finished, quorate, until};
+use crate::committee::{Committee, ended, finished, quorate, slow, until};
 use crate::feeder::{Feeder, Paid};
 use crate::handover::run;
 use crate::invented::certificates;
@@ -55,7 +55,7 @@ fn watch(committee: &Committee) -> JoinHandle<Duration> {
             if now > highest {
                 (highest, since) = (now, Instant::now());
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            tokio::time::sleep(Duration::from_millis(200)).await;
         }
         longest
     })
@@ -94,6 +94,7 @@ async fn validators_are_upgraded_one_by_one_and_a_turn_brings_the_rules() {
         Some(program) => Committee::lay_out_with(Command::new(program), &[]),
         None => Committee::lay_out_with(quorate(&[]), &["--rules", "1"]),
     };
+    committee.pace(slow);
     for index in ALL {
         run_old(&mut committee, index);
     }
