@@ -1,7 +1,5 @@
 //! Hand-overs by files: 4 to 7 to 5 members, and a refresh.
 
-use std::sync::OnceLock;
-
 use serde_json::Value;
 
 use crate::desk::{Desk, Ran};
@@ -18,7 +16,6 @@ const ENROLMENTS: [&str; 4] = [
 /// A committee whose members are the first ones of a desk, each with its newest share.
 struct Committee {
     members: usize,
-    group_key: Value,
     transcript: String,
     /// The share's key store of each member.
     shares: Vec<String>,
@@ -30,18 +27,14 @@ fn quorum(members: usize) -> usize {
 
 /// The committee of the first key.
 fn first_key() -> (Desk, Committee) {
-    static GROUP_KEY: OnceLock<Value> = OnceLock::new();
-    let desk = key::held();
-    let group_key = || verified(&desk, "transcript.bin", &[])["group_key"].clone();
     let committee = Committee {
         members: key::HOLDERS,
-        group_key: GROUP_KEY.get_or_init(group_key).clone(),
         transcript: "transcript.bin".into(),
         shares: (0..key::HOLDERS)
             .map(|member| format!("m{member}/key/share.json"))
             .collect(),
     };
-    (desk, committee)
+    (key::held(), committee)
 }
 
 /// Definition of the hand-over to the first `members` members, who enrol afresh.
@@ -106,8 +99,7 @@ fn verified(desk: &Desk, transcript: &str, more: &[&str]) -> Value {
     desk.run(&[&verify, more].concat()).json()
 }
 
-/// A whole hand-over, with the last members of the old committee dealing. Ordering, the last member's word and finishing are done
-/// `times` times.
+/// A whole hand-over, with the last members of the old committee dealing, and every step run `times` times.
 fn hand_over(desk: &Desk, old: &Committee, members: usize, name: &str, times: usize) -> Committee {
     let definition = define(desk, old, members, name);
     let first = old.members - quorum(old.members);
@@ -115,12 +107,12 @@ fn hand_over(desk: &Desk, old: &Committee, members: usize, name: &str, times: us
     for member in first..old.members {
         let out = format!("{name}-dealing-{member}.bin");
         deal(desk, old, &definition, member, &out).ok();
+        // Killed between two writes or run again: it is the same dealing, wherever it is put.
+        let again = format!("{name}-again-{member}.bin");
+        deal(desk, old, &definition, member, &again).ok();
+        assert_eq!(desk.read(&out), desk.read(&again));
         dealings.push(out);
     }
-    // Killed between two writes or run again: it is the same dealing, wherever it is put.
-    let again = format!("{name}-again.bin");
-    deal(desk, old, &definition, first, &again).ok();
-    assert_eq!(desk.read(&dealings[0]), desk.read(&again));
     let list = format!("{name}-list.bin");
     order(desk, &definition, &dealings[1..], &list).fails(11, &["not written"]);
     for _ in 0..times {
@@ -128,7 +120,6 @@ fn hand_over(desk: &Desk, old: &Committee, members: usize, name: &str, times: us
     }
     let mut words = Vec::new();
     for member in 0..members {
-        let times = if member == members - 1 { times } else { 1 };
         let said: Vec<Value> = (0..times)
             .map(|_| ready(desk, &definition, &list, member, name).json())
             .collect();
@@ -143,13 +134,13 @@ fn hand_over(desk: &Desk, old: &Committee, members: usize, name: &str, times: us
     for _ in 0..times {
         finish(desk, &definition, &list, enough, &transcript).ok();
     }
+    let before = verified(desk, &old.transcript, &[]);
     let follows = ["--definition", &definition, "--previous", &old.transcript];
     let shown = verified(desk, &transcript, &follows);
-    assert_eq!(shown["group_key"], old.group_key);
+    assert_eq!(shown["group_key"], before["group_key"]);
     assert_eq!(shown["previous_checked"], true);
     let new = Committee {
         members,
-        group_key: old.group_key.clone(),
         transcript,
         shares: (0..members)
             .map(|member| format!("m{member}/{name}/key/share.json"))
@@ -166,8 +157,7 @@ fn forget(desk: &Desk, folder: &str, is_gone: fn(&str) -> bool) {
     }
 }
 
-/// Old shares go, new ones do not. Every command verifies the transcript, so the first and the last member stand for all: one has not
-/// dealt and stays, the other has dealt and may leave.
+/// Old shares go, new ones do not.
 fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
     let erase = |share: &str| {
         let erase = ["ceremony", "reshare", "erase", "--json"];
@@ -175,7 +165,7 @@ fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
         desk.run(&[&erase[..], &files].concat())
     };
     erase(&new.shares[0]).fails(3, &["nothing was erased"]);
-    for share in [&old.shares[0], &old.shares[old.members - 1]] {
+    for share in &old.shares {
         assert_eq!(erase(share).json()["already"], false);
     }
     assert_eq!(erase(&old.shares[0]).json()["already"], true);
@@ -203,7 +193,7 @@ fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
     ];
     let abandoned = desk.run(&[&abandon[..], &key].concat());
     abandoned.fails(3, &["nothing was erased", "--dir"]);
-    for member in [0, new.members - 1] {
+    for member in 0..new.members {
         let dir = format!("m{member}/{name}/key");
         let erase = ["ceremony", "erase", "--dir", &dir, "--transcript"];
         desk.ok(&erase, &[&new.transcript]);
@@ -213,11 +203,12 @@ fn erase(desk: &Desk, old: &Committee, new: &Committee, name: &str) {
 #[test]
 fn four_hand_over_to_seven_and_they_to_five_and_those_refresh() {
     let (desk, four) = first_key();
+    let key = verified(&desk, &four.transcript, &[])["group_key"].clone();
     let seven = hand_over(&desk, &four, 7, "seven", 1);
     let five = hand_over(&desk, &seven, 5, "five", 1);
     let fresh = hand_over(&desk, &five, 5, "fresh", 2);
     let last = verified(&desk, &fresh.transcript, &["--previous", &five.transcript]);
-    assert_eq!(last["group_key"], four.group_key);
+    assert_eq!(last["group_key"], key);
     // A transcript does not follow one that is two steps back.
     let verify = ["ceremony", "transcript", "verify", &fresh.transcript];
     let skipped = desk.run(&[&verify[..], &["--previous", &seven.transcript]].concat());

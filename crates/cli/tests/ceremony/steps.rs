@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::desk::{Desk, Ran};
+use crate::desk::Desk;
 
 const ALL: [usize; 4] = [0, 1, 2, 3];
 
@@ -39,9 +39,8 @@ fn four_processes_make_one_key_and_a_genesis() {
         let verify = ["ceremony", "transcript", "verify", "--json", &transcript];
         let verified = desk.run(&[&verify[..], &["--definition", "ceremony.json"]].concat());
         assert_eq!(verified.json()["transcript_hash"], hashes[0]);
-        the_share_comes_back(&desk, member, &transcript);
+        the_share_comes_back_until_its_key_is_erased(&desk, member, &transcript);
     }
-    the_share_is_gone_once_its_key_is_erased(&desk, 2, "m2/key/transcript.bin");
     genesis_takes_everything_from_the_transcript(&desk, &key);
 }
 
@@ -65,34 +64,26 @@ fn public_key(desk: &Desk, keystore: &str) -> Value {
     desk.run(&["keys", "show", "--json", keystore]).json()["public_key"].clone()
 }
 
-/// Computes a member's share into a new folder.
-fn recover(desk: &Desk, member: usize, transcript: &str, folder: &str) -> Ran {
-    desk.make(folder);
+fn the_share_comes_back_until_its_key_is_erased(desk: &Desk, member: usize, transcript: &str) {
     let keystore = format!("m{member}/encryption.json");
-    let from = [
-        "--transcript",
-        transcript,
-        "--encryption-keystore",
-        &keystore,
-    ];
-    let recover = ["ceremony", "recover", "--json", "--out", folder];
-    desk.run_cheaply(&[&recover[..], &from].concat())
-}
-
-fn the_share_comes_back(desk: &Desk, member: usize, transcript: &str) {
+    let recover = |folder: &str| {
+        desk.make(folder);
+        let from = [
+            "--transcript",
+            transcript,
+            "--encryption-keystore",
+            &keystore,
+        ];
+        let recover = ["ceremony", "recover", "--json", "--out", folder];
+        desk.run_cheaply(&[&recover[..], &from].concat())
+    };
     let folder = format!("again-{member}");
-    let recovered = recover(desk, member, transcript, &folder).json();
+    let recovered = recover(&folder).json();
     let original = public_key(desk, &format!("m{member}/key/share.json"));
     assert_eq!(recovered["share_key"], original);
     assert_eq!(public_key(desk, &format!("{folder}/share.json")), original);
     let bytes = |path: &str| std::fs::read(desk.path(path)).unwrap();
     assert!(bytes(&format!("{folder}/transcript.bin")) == bytes(transcript));
-}
-
-/// After [`the_share_comes_back`]. All of this is about files, and the same for every member.
-fn the_share_is_gone_once_its_key_is_erased(desk: &Desk, member: usize, transcript: &str) {
-    let keystore = format!("m{member}/encryption.json");
-    let folder = format!("again-{member}");
     desk.write(&format!("{folder}/share.json"), b"{", 0o600);
     let again = ["ceremony", "recover", "--transcript", transcript];
     let places = ["--encryption-keystore", &keystore, "--out", &folder];
@@ -143,7 +134,7 @@ fn the_share_is_gone_once_its_key_is_erased(desk: &Desk, member: usize, transcri
     assert!(told.contains("the original still opens"), "{told}");
     assert_eq!(erase(&moved).json()["already"], true);
     let folder = format!("late-{member}");
-    recover(desk, member, transcript, &folder).fails(3, &["encryption.json", "sealed by"]);
+    recover(&folder).fails(3, &["encryption.json", "sealed by"]);
     assert!(desk.names(&folder).is_empty());
 }
 

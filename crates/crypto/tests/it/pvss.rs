@@ -121,33 +121,21 @@ fn roots_of_another_dealing_change_no_verdict() {
 
 #[test]
 fn a_point_of_g2_outside_the_subgroup_is_named_among_few_and_among_many() {
-    let good_and_bad = |setup: &Members| {
-        let good = setup.deal(&[None, None], 1);
-        let mut bad = good.clone();
+    // The second has 260 points of G2: more than are asked one by one.
+    for setup in [Members::new(4, &[3, 2]), Members::new(128, &[86, 43])] {
+        let mut bytes = setup.deal(&[None, None], 1);
+        assert_eq!(setup.refusal(&bytes), None);
         let (start, _, length) = setup.place(Part::Commitments);
-        let point = &mut bad[start + length..][..length];
+        let point = &mut bytes[start + length..][..length];
         point.fill(0);
         // x = 2.
         (point[0], point[length - 1]) = (0x80, 2);
-        (good, bad)
-    };
-    let refusal = Some(DealingError::Point {
-        part: Part::Commitments,
-        position: 1,
-        error: PointError::NotInSubgroup,
-    });
-    let few = Members::new(4, &[3, 2]);
-    let (good, bad) = good_and_bad(&few);
-    assert_eq!(few.refusal(&good), None);
-    assert_eq!(few.refusal(&bad), refusal);
-
-    // 260 points of G2: more than are asked one by one. Each verdict is reached once on threads, and once with roots.
-    let many = Members::new(128, &[86, 43]);
-    let (good, bad) = good_and_bad(&many);
-    let given = roots(&many.parameters, &good, &Sequential).unwrap();
-    for (bytes, verdict) in [(good, None), (bad, refusal)] {
-        assert_eq!(many.refusal_by(&bytes, &Other::Threads), verdict);
-        assert_eq!(many.refusals(&[(&bytes, &given)]), [verdict]);
+        let refusal = DealingError::Point {
+            part: Part::Commitments,
+            position: 1,
+            error: PointError::NotInSubgroup,
+        };
+        assert_eq!(setup.refusal(&bytes), Some(refusal));
     }
 }
 
@@ -228,16 +216,12 @@ impl Members {
             }
         }
         for parallel in [Other::Threads, Other::Backwards] {
-            assert_eq!(self.refusal_by(bytes, &parallel), verdict);
+            let (parameters, recipients) = (&self.parameters, &self.recipients);
+            let other =
+                Dealing::validate(parameters, &CONTEXT, recipients, &open, bytes, &parallel);
+            assert_eq!(other.err(), verdict);
         }
         verdict
-    }
-
-    /// The same by one of them, without roots.
-    fn refusal_by(&self, bytes: &[u8], parallel: &dyn Parallel) -> Option<DealingError> {
-        let open = vec![None; self.parameters.lanes()];
-        let (parameters, recipients) = (&self.parameters, &self.recipients);
-        Dealing::validate(parameters, &CONTEXT, recipients, &open, bytes, parallel).err()
     }
 
     /// The verdicts on several dealings with what may be their roots.

@@ -27,8 +27,7 @@
 //! parents (0) or last (3).
 //!
 //! Explored without gaps up to that: w = 4 and w = 5, rounds 1 to w + 1, l = 1; and rounds 1 to 5 where every slot leads. A debug build takes one anchor for each label
-//! and one company for it (the members that are alone with it for a wave), a release build all. Where every slot leads, a debug
-//! build keeps the first block of each label under the liar that comes first, and others under the one that comes last.
+//! and one company for it (the members that are alone with it for a wave), a release build all.
 //!
 //! Not explored: parents further below than one round, rounds in which an honest author has no block (one that nobody sees is
 //! there instead), more slots in a round, garbage collection, more members. `differential.rs` of `consensus` and the worlds of
@@ -194,18 +193,10 @@ const fn limits(leading: Leading, wave: u8, leader: u16, liar: u16) -> Limits {
 /// The leader is honest, or lies and its blocks come first among parents, or last.
 const WHO: [(u16, u16); 3] = [(0, 1), (0, 0), (3, 3)];
 
-/// Where every slot leads there are ten times as many states, and a debug build hands each world to engines once.
-fn is_short(leading: Leading) -> bool {
-    leading == Leading::All && cfg!(debug_assertions)
-}
-
 /// Explores a wave for everybody in [`WHO`]: numbers of states.
 fn sound(leading: Leading, wave: u8) -> [usize; 3] {
     WHO.map(|(leader, liar)| {
-        let mut limits = limits(leading, wave, leader, liar);
-        if is_short(leading) && leader == 3 {
-            limits.stand_in = StandIn::Mixed(2);
-        }
+        let limits = limits(leading, wave, leader, liar);
         let Explored { states, failed, .. } = explore_sound(limits);
         // Who is honest has no second block.
         let expected = if leader == liar {
@@ -263,16 +254,14 @@ fn whichever_block_stands_for_its_label_the_same_follows() {
         let world = World::new(first, |_| {});
         let found: BTreeSet<Key> = states(&world).map(|state| state.key).collect();
         assert!(found.len() > 100, "{}", found.len());
-        // Then `sound` has engines judge other blocks than the first, under the liar that comes last.
-        let is_short = is_short(leading);
+        // Where every slot leads there are ten times as many states.
+        let is_short = leading == Leading::All && cfg!(debug_assertions);
         for stand_in in all.into_iter().skip(if is_short { 2 } else { 0 }) {
             let world = World::new(Limits { stand_in, ..first }, |_| {});
             let mut other = BTreeSet::new();
             for state in states(&world) {
-                if !is_short {
-                    let outcome = world.outcome(&state);
-                    assert!(!outcome.disagree && !outcome.stuck, "{stand_in:?}");
-                }
+                let outcome = world.outcome(&state);
+                assert!(!outcome.disagree && !outcome.stuck, "{stand_in:?}");
                 other.insert(state.key);
             }
             assert!(found == other, "{stand_in:?}");

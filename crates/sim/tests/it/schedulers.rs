@@ -12,10 +12,10 @@ use scheduler::{Hostile, Leaders, Setting};
 
 use crate::shared::Shared;
 
-/// Rounds of the runs in the picture.
+/// Rounds of the runs in the picture, and of others that cost little.
 const ROUNDS: u64 = 2_000;
-/// Rounds of the rest: six times as many as garbage collection keeps.
-const FEWER_ROUNDS: u64 = 400;
+/// Rounds of the rest: many times as many as garbage collection keeps.
+const FEWER_ROUNDS: u64 = 1_000;
 
 const COIN: Leaders = Leaders::Coin { seed: 7 };
 
@@ -59,7 +59,7 @@ fn known_leaders_never_commit() {
 #[test]
 fn the_coin_commits_more_than_every_third_round() {
     for (size, wave, rounds) in [
-        (4, 4, FEWER_ROUNDS),
+        (4, 4, ROUNDS),
         (4, 5, ROUNDS),
         (7, 5, ROUNDS),
         (10, 5, FEWER_ROUNDS),

@@ -1,17 +1,17 @@
 //! Who does the engines' jobs: real key holders, or a stand-in without keys for runs by the hundred.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, LazyLock, Mutex, OnceLock};
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
 
 use chacha20::ChaCha20Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
 use quorate_crypto::IdentitySecret;
-use quorate_crypto::pvss::{ChunkTable, Dealing, DealingError, EncryptionSecret, Sequential};
+use quorate_crypto::pvss::{ChunkTable, DealingError, EncryptionSecret, Sequential};
 use quorate_dkg::{
     Ceremony, CoinJob, DealingFault, DealingName, Definition, Enrolment, Job, JobFailure,
     JobResult, KeyHolder, Keys, MemberSet, Purpose, SignedDealing, transcript_hash,
 };
-use quorate_types::{CeremonyId, Signature, ThresholdKey, TranscriptHash, ValidatorIndex};
+use quorate_types::{Signature, ThresholdKey, TranscriptHash, ValidatorIndex};
 
 static TABLE: LazyLock<ChunkTable> = LazyLock::new(ChunkTable::new);
 
@@ -79,27 +79,9 @@ impl Work for RealWork {
     }
 
     fn perform(&mut self, job: Job) -> JobResult {
-        let (holder, ceremony, rng) = (&mut self.holder, &self.ceremony, &mut self.rng);
-        match job {
-            // Member 0 validates by itself, and the others share one verdict.
-            Job::Validate(dealing) if holder.member() != ValidatorIndex(0) => {
-                holder.accept(ceremony, &dealing, verdict(ceremony, &dealing), &TABLE, rng)
-            }
-            job => holder.perform(ceremony, job, &TABLE, &Sequential, rng),
-        }
+        self.holder
+            .perform(&self.ceremony, job, &TABLE, &Sequential, &mut self.rng)
     }
-}
-
-type Verdict = Result<Arc<Dealing>, DealingFault>;
-
-/// The verdict on a dealing, reached once for all tests.
-fn verdict(ceremony: &Ceremony, dealing: &SignedDealing) -> Verdict {
-    type Reached = BTreeMap<(CeremonyId, DealingName), Arc<OnceLock<Verdict>>>;
-    static REACHED: Mutex<Reached> = Mutex::new(BTreeMap::new());
-    let place = (ceremony.id(), dealing.name());
-    let reached = Arc::clone(REACHED.lock().unwrap().entry(place).or_default());
-    let validate = || dealing.validate(ceremony, &Sequential).map(Arc::new);
-    reached.get_or_init(validate).clone()
 }
 
 /// Without keys: hashes stand for signatures. Dealings are signed all the same, as the engine checks that itself.
