@@ -17,7 +17,8 @@ use quorate_light::{TrustedBeacon, VerifiedBundle};
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_types::{
-    Claim, CodecError, Encode, EntryKey, Height, KeySource, ProofBundle, Reader, ShardId,
+    Certificate, Claim, CodecError, Decode, Encode, EntryKey, Height, KeySource, ProofBundle,
+    Reader, ShardId,
 };
 
 use self::shown::print;
@@ -209,6 +210,11 @@ fn no_proof(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
     }
     if text(bytes).is_ok_and(|text| serde_json::from_str::<ShownCertificate>(text).is_ok()) {
         return anyhow!("{name} is a certificate: `quorate certificate verify` checks it");
+    }
+    if Certificate::from_bytes(bytes).is_ok() {
+        return anyhow!(
+            "{name} has a certificate's `canonical` bytes, and is no proof: `quorate proof get finality --height HEIGHT` writes one"
+        );
     }
     // Behind its version and a length it has the `.proof` file of a supply.
     let mut reader = Reader::new(bytes.get(2..).unwrap_or_default());

@@ -1,5 +1,6 @@
 //! Files that are mistaken for proofs, and proofs that are mistaken for certificates.
 
+use quorate_types::{Encode, Header, Signature};
 use serde_json::Value;
 
 use crate::{Desk, example};
@@ -10,6 +11,13 @@ fn sample() -> Vec<u8> {
     hex::decode(vectors["files"][0]["file"].as_str().unwrap()).unwrap()
 }
 
+/// A certificate as validators stream it: a header and a signature.
+fn canonical() -> Vec<u8> {
+    let mut bytes = Header::VERSION.to_bytes();
+    bytes.resize(Header::LENGTH + Signature::LENGTH, 0);
+    bytes
+}
+
 #[test]
 fn what_is_no_proof_is_named_for_what_it_is() {
     let desk = Desk::new();
@@ -18,6 +26,7 @@ fn what_is_no_proof_is_named_for_what_it_is() {
         (&b""[..], "is empty"),
         (&sample()[..50], "is cut off at byte 50"),
         (&certificate, "`quorate certificate verify` checks it"),
+        (&canonical(), "a certificate's `canonical` bytes"),
         (&[&[2][..], &sample()[1..]].concat(), "from an earlier one"),
         (b"hello", "it is something else"),
     ] {
