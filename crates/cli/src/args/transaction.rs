@@ -62,8 +62,8 @@ pub(crate) struct PayeeArgs {
     #[arg(long, required_unless_present = "to_new", value_parser = account_id)]
     pub(crate) to: Option<AccountId>,
     /// Somebody who has no account yet: the payment opens it, and pays for it where accounts cost something. The owner is the
-    /// `public key` that `quorate keys show` prints.
-    #[arg(long, value_name = "OWNER[:SUB]", conflicts_with = "to", value_parser = owner)]
+    /// `public key` that `quorate keys show` prints. Give the `account` with --to as well: then a wrong key cannot lose the payment.
+    #[arg(long, value_name = "OWNER[:SUB]", value_parser = owner)]
     pub(crate) to_new: Option<(IdentityKey, u32)>,
 }
 

@@ -244,14 +244,17 @@ pub(crate) async fn run(
             signing,
         } => {
             let order = match (payee.to, payee.to_new) {
-                (Some(to), _) => Order::Pay {
+                (Some(to), None) => Order::Pay {
                     to,
                     asset,
                     amount,
                     abroad: to_shard,
                     post,
                 },
-                (None, Some((owner, sub))) => Order::PayNew {
+                (Some(to), Some((owner, sub))) if to != AccountId::derive(&owner, sub) => {
+                    return Err(not_owned(&to, &owner, sub));
+                }
+                (_, Some((owner, sub))) => Order::PayNew {
                     owner,
                     sub,
                     asset,
@@ -383,12 +386,21 @@ pub(crate) async fn carry_out(
         let advice = format!(
             "Its owner opens it there, with that shard's genesis file:\n  \
              quorate tx create-account --from-key KEYSTORE --genesis FILE --endpoint {}\n\
-             Where accounts have a price, a payment on that shard does, with --to-new PUBLIC-KEY.",
+             Where accounts have a price, a payment on that shard does, with --to ACCOUNT --to-new PUBLIC-KEY.",
             follow.unwrap_or("URL")
         );
         return Err(Failure::new(Kind::Rejected, error).advise(advice));
     }
     Ok(())
+}
+
+/// The failure for a `--to` and a `--to-new` that name different accounts.
+fn not_owned(to: &AccountId, owner: &IdentityKey, sub: u32) -> Failure {
+    let error =
+        anyhow!("--to {to} is not the account of --to-new {owner}:{sub}; nothing was signed");
+    let advice = "Ask its owner for both again: --to takes the `account` of `quorate keys show`, and --to-new the `public key`, \
+                  with :SUB for a sub-account.";
+    Failure::new(Kind::Usage, error).advise(advice.to_owned())
 }
 
 /// Refuses an owner that is an account's id. Some ids look like keys, and nobody could spend what is paid to their "owner".

@@ -60,11 +60,12 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
 
     let (code, told) = tx(&["create-account"], &newcomer);
     assert_eq!(code, Some(10), "{told}");
-    assert!(told.contains(&format!("--to-new {owner}")), "{told}");
+    let both = format!("--to {account} --to-new");
+    assert!(told.contains(&format!("{both} {owner}")), "{told}");
     let (code, told) = tx(&["transfer", "--to", account, "--amount", "7"], &payer);
     assert_eq!(code, Some(10), "{told}");
-    assert!(told.contains("--to-new PUBLIC-KEY"), "{told}");
-    assert!(told.contains("Never give --to-new this id"), "{told}");
+    assert!(told.contains(&format!("{both} PUBLIC-KEY")), "{told}");
+    assert!(told.contains("Keep --to"), "{told}");
     // What a payer without an account is told to run gets as far as the chain, which wants its price.
     let unopened = ["transfer", "--sub", "3", "--to", account, "--amount", "7"];
     let (code, told) = tx(&unopened, &newcomer);
@@ -135,7 +136,17 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     // Nobody could spend what is paid to an account's id as if it were a key.
     let (sub, id) = like_a_key(owner);
     let to_new = |to: &str| tx(&["transfer", "--to-new", to, "--amount", "7"], &payer);
-    let (code, told) = to_new(&format!("{owner}:{sub}"));
+    // While that is not open, only the account beside the key tells.
+    let checked = |key: &str| {
+        let pay = ["transfer", "--to", &id, "--to-new", key, "--amount", "7"];
+        tx(&pay, &payer)
+    };
+    for mistaken in [id.as_str(), owner] {
+        let (code, told) = checked(mistaken);
+        assert_eq!(code, Some(2), "{told}");
+        assert!(told.contains("is not the account of"), "{told}");
+    }
+    let (code, told) = checked(&format!("{owner}:{sub}"));
     assert_eq!(code, Some(0), "{told}");
     for mistaken in [id.clone(), format!("{id}:1")] {
         let (code, told) = to_new(&mistaken);

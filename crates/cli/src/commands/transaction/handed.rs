@@ -202,7 +202,8 @@ impl Handed<'_> {
                 let story = "accounts cost something on this chain, and their owners have nothing there yet";
                 refused.context(story).advise(format!(
                     "Whoever makes the first payment opens the account, and pays for it:\n  \
-                     quorate tx transfer --from-key KEYSTORE --to-new {owner}:{sub} --amount ATOMS"
+                     quorate tx transfer --from-key KEYSTORE --to {} --to-new {owner}:{sub} --amount ATOMS",
+                    AccountId::derive(&owner, sub)
                 ))
             }
             (Some(RejectCode::ChannelFull), _) => {

@@ -87,7 +87,7 @@ pub(super) async fn explain(
             if is_rejected_with(&failure, RejectCode::AccountExists) =>
         {
             return failure.context(format!(
-                "the account {to} is open already: pay to it with --to {to}"
+                "the account {to} is open already: pay to it with --to {to} alone"
             ));
         }
         (Body::OpenAccount { .. }, _) | (_, false) => return failure,
@@ -105,13 +105,12 @@ pub(super) async fn explain(
     };
     failure
         .context(format!("the account to be paid, {to}, does not exist{elsewhere}"))
-        .advise(
+        .advise(format!(
             "Check its digits. If they are right, ask its owner for the `public key` of `quorate keys show`, and open it by paying with\n  \
-             --to-new PUBLIC-KEY instead of --to\n\
-             Never give --to-new this id: nobody could spend the payment. Where accounts have no price, its owner can open it too:\n  \
+             --to {to} --to-new PUBLIC-KEY\n\
+             Keep --to: without it a wrong key can lose the payment. Where accounts have no price, its owner can open it too:\n  \
              quorate tx create-account --from-key KEYSTORE"
-                .to_owned(),
-        )
+        ))
 }
 
 /// The command that opens the payer's account, on the chain that it has tried to pay on.
