@@ -2,6 +2,7 @@
 
 mod atomic;
 mod ceremony;
+mod certificate;
 mod chain;
 mod committee;
 mod config;
@@ -31,12 +32,11 @@ use clap::builder::Resettable;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 use quorate_console::client::{ENDPOINT, listener};
-use quorate_console::losses::LossArgs;
 use quorate_testbed::bench::BenchArgs;
 use quorate_testbed::devnet::DevnetArgs;
 use quorate_testbed::settle::SettleCommand;
 use quorate_testbed::sim::SimArgs;
-use quorate_types::{AccountId, Height, IdentityKey, RulesNumber, ThresholdKey};
+use quorate_types::{AccountId, Height, IdentityKey, RulesNumber};
 
 pub(crate) use atomic::{AtomicCommand, AtomicFile, AtomicHanding, AtomicPayees};
 pub(crate) use ceremony::{
@@ -45,6 +45,7 @@ pub(crate) use ceremony::{
     RunArgs as CeremonyRunArgs, TranscriptCommand, Until, WhereArgs,
 };
 
+pub(crate) use certificate::{CertificateCommand, FollowArgs};
 pub(crate) use chain::ChainArgs;
 pub(crate) use committee::{CommitteeCommand, CommitteeDrawArgs, CommitteePlanArgs};
 pub(crate) use config::{ConfigCommand, ConfigFileArgs, ConfigJoinArgs, ConfigNewArgs};
@@ -68,7 +69,7 @@ pub(crate) use validator::{ValidatorCommand, ValidatorJoinArgs, ValidatorLeaveAr
 pub(crate) use venue::VenueArgs;
 
 pub(crate) use parse::{account_id, atoms, owner};
-use parse::{height, identity_key, threshold_key};
+use parse::{height, identity_key};
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -95,7 +96,7 @@ Exit codes:
  20  status --ready: the validator is not ready; doctor: something must be put right
  21  another process signs with this validator's identity
  22  the chain lives under rules that this program does not know: install a newer one
- 23  verify --losses, --anchor: the file's signature is good, and a loss of its shard has made it void";
+ 23  verify --losses, --anchor, certificate follow: a signature is good, and a loss of its shard has made it void";
 
 impl Cli {
     /// Reads the command line of this process and its environment, or ends it.
@@ -173,7 +174,7 @@ pub(crate) enum Command {
     /// Reads accounts, with proof.
     #[command(subcommand)]
     Account(AccountCommand),
-    /// Fetches and verifies finality certificates, and reports forks.
+    /// Fetches, follows and verifies finality certificates, and reports forks.
     #[command(subcommand)]
     Certificate(CertificateCommand),
     /// Writes proofs into files, and verifies such files without a network.
@@ -346,44 +347,6 @@ pub(crate) enum MarketCommand {
         /// Also instruments that have expired and are paid out.
         #[arg(long)]
         all: bool,
-    },
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum CertificateCommand {
-    /// Fetches a certificate, verifies it, and prints what any BLS library needs to verify it.
-    Show {
-        /// The height; without it, the highest certified one.
-        #[arg(long, value_parser = height)]
-        height: Option<Height>,
-        #[command(flatten)]
-        trust: TrustArgs,
-    },
-    /// Verifies what `certificate show --json` printed; needs no network without --losses and --anchor.
-    Verify {
-        /// The JSON.
-        file: PathBuf,
-        /// The group key to trust: 192 hexadecimal digits.
-        #[arg(long, value_name = "KEY", value_parser = threshold_key, conflicts_with_all = ["beacon_key", "chain"])]
-        group_key: Option<ThresholdKey>,
-        /// The genesis file whose group key is trusted. This, --group-key or --beacon-key is needed.
-        #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
-        genesis: Option<PathBuf>,
-        #[command(flatten)]
-        beacon_key: Box<BeaconKeyArgs>,
-        #[command(flatten)]
-        losses: LossArgs,
-    },
-    /// Shows the beacon at --endpoint two certificates of a shard that exclude each other, which stops that shard for good.
-    /// Of a chain that no beacon can stop it says, offline, whether they do: then the exit code is 6.
-    Report {
-        /// What `certificate show --json` printed.
-        first: PathBuf,
-        /// The same of another header of that height, or of one above the last of that term.
-        second: PathBuf,
-        /// Any genesis file of the network.
-        #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
-        genesis: PathBuf,
     },
 }
 

@@ -3,7 +3,7 @@
 use anyhow::{Context, anyhow, ensure};
 use quorate_light::SIGNATURE_DST;
 use quorate_types::{
-    BlockId, Certificate, ChainId, CommitteeHash, Decode, Encode, Epoch, EpochProof,
+    BlockId, Certificate, ChainId, CodecError, CommitteeHash, Decode, Encode, Epoch, EpochProof,
     EpochRecordHash, Hash32, Header, HeaderHash, Height, Round, ShardId, Signature, ThresholdKey,
     ValidatorIndex,
 };
@@ -68,6 +68,19 @@ impl ShownCertificate {
             signature: certificate.signature.to_hex(),
             header: ShownHeader::new(&certificate.header),
         }
+    }
+
+    /// The same of a certificate as a validator hands it out.
+    pub(crate) fn of_answer(
+        answer: &quorate_rpc::types::v1::Certificate,
+        first: &ThresholdKey,
+    ) -> Result<Self, CodecError> {
+        let certificate = Certificate::from_bytes(&answer.canonical)?;
+        let vouched = match &answer.vouched[..] {
+            [] => None,
+            bytes => Some(EpochProof::from_bytes(bytes)?),
+        };
+        Ok(Self::new(&certificate, vouched.as_ref(), first))
     }
 
     /// The certificate, if every field is well-formed. Nothing of it is verified.

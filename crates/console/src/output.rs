@@ -1,6 +1,7 @@
 //! Facts on standard output: JSON for programs, aligned text for people.
 
 use std::io::Write;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf, absolute, is_separator};
 
 use anyhow::{Context, anyhow};
@@ -11,6 +12,7 @@ use crate::failure::{Failure, Kind, OrFail};
 
 /// Most characters of an error in a table.
 const CAUSE_CHARS_MAX: usize = 60;
+const NO_JSON: &str = "the answer has no JSON form";
 
 /// Prints `fact` as JSON, or what `text` makes of it.
 pub fn print<T: Serialize>(
@@ -19,17 +21,33 @@ pub fn print<T: Serialize>(
     text: impl FnOnce(&T) -> String,
 ) -> anyhow::Result<()> {
     let shown = if json {
-        serde_json::to_string_pretty(fact).context("the answer has no JSON form")?
+        serde_json::to_string_pretty(fact).context(NO_JSON)?
     } else {
         harmless(&text(fact))
     };
-    let mut out = std::io::stdout().lock();
-    // A reader that has seen enough (`| head`) is no failure.
-    match writeln!(out, "{}", shown.trim_end()) {
-        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-            Err(error).context("cannot write to standard output")
-        }
-        _ => Ok(()),
+    to_reader(&shown).map(drop)
+}
+
+/// The same for one fact of many, whose JSON takes one line. Breaks once nobody reads them any more.
+pub fn line<T: Serialize>(
+    json: bool,
+    fact: &T,
+    text: impl FnOnce(&T) -> String,
+) -> anyhow::Result<ControlFlow<()>> {
+    let shown = if json {
+        serde_json::to_string(fact).context(NO_JSON)?
+    } else {
+        harmless(&text(fact))
+    };
+    to_reader(&shown)
+}
+
+fn to_reader(shown: &str) -> anyhow::Result<ControlFlow<()>> {
+    match writeln!(std::io::stdout().lock(), "{}", shown.trim_end()) {
+        Ok(()) => Ok(ControlFlow::Continue(())),
+        // A reader that has seen enough (`| head`) is no failure.
+        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(ControlFlow::Break(())),
+        Err(error) => Err(error).context("cannot write to standard output"),
     }
 }
 

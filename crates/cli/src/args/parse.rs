@@ -96,6 +96,12 @@ pub(super) fn height(text: &str) -> Result<Height, std::num::ParseIntError> {
     text.parse().map(Height)
 }
 
+/// A height that has a certificate: genesis has none.
+pub(super) fn certified_height(text: &str) -> Result<Height, String> {
+    let height = height(text).ok().filter(|height| height.0 > 0);
+    height.ok_or_else(|| "heights with a certificate are numbered from 1".into())
+}
+
 pub(super) fn asset(text: &str) -> Result<(AssetId, u8), String> {
     let parsed = text
         .split_once(':')

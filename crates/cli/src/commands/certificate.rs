@@ -1,5 +1,6 @@
 //! `quorate certificate`.
 
+mod follow;
 mod report;
 
 use std::path::Path;
@@ -14,7 +15,7 @@ use quorate_console::{output, tell};
 use quorate_files::{genesis_file, text};
 use quorate_light::TrustedBeacon;
 use quorate_types::{
-    Certificate, Decode, Encode, EpochProof, Header, Height, ProofBundle, ShardId, ThresholdKey,
+    Certificate, Encode, EpochProof, Header, Height, ProofBundle, ShardId, ThresholdKey,
 };
 use serde::Serialize;
 
@@ -74,6 +75,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match command {
         CertificateCommand::Show { height, trust } => show(height, &trust, endpoint, json).await,
+        CertificateCommand::Follow(args) => follow::run(args, endpoint, json).await,
         CertificateCommand::Verify {
             file,
             group_key,
@@ -112,20 +114,14 @@ async fn show(
     let client = Client::connect(endpoint).await?;
     let trust = Trust::establish(trust.genesis.as_deref(), &client).await?;
     let answer = client.certificate(height).await?;
-    let header = trust.verify(Some(&answer))?;
-    let found = header.header().height;
+    let verified = trust.verify(Some(&answer))?;
+    let (header, found) = (verified.header(), verified.header().height);
     if height.is_some_and(|height| height != found) {
         let error = anyhow!("asked for another height, the endpoint answers with {found}");
         return Err(Failure::new(Kind::Unverified, error));
     }
-    let certificate = Certificate::from_bytes(&answer.canonical).or_fail(Kind::Endpoint)?;
-    let vouched = match &answer.vouched[..] {
-        [] => None,
-        bytes => Some(EpochProof::from_bytes(bytes).or_fail(Kind::Endpoint)?),
-    };
-    let shown = ShownCertificate::new(&certificate, vouched.as_ref(), &trust.group_key);
+    let shown = ShownCertificate::of_answer(&answer, &trust.group_key).or_fail(Kind::Endpoint)?;
     output::print(json, &shown, |shown| {
-        let header = &certificate.header;
         output::list([
             ("height", header.height.to_string()),
             ("header hash", header.hash().to_hex()),
@@ -156,7 +152,7 @@ async fn show(
             ("signature", shown.signature.clone()),
             (
                 "verified",
-                format!("yes; {}", trust.whose_key(vouched.is_some())),
+                format!("yes; {}", trust.whose_key(shown.vouched.is_some())),
             ),
         ])
     })?;

@@ -20,6 +20,7 @@ mod epochs;
 mod ethereum;
 mod explorer;
 mod feeder;
+mod follower;
 mod forger;
 mod fork;
 mod handover;

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::committee::{Committee, finished, until};
+use crate::follower;
 use crate::fork::tell_fork;
 
 /// Runs a command that must succeed, and gives its JSON.
@@ -65,6 +66,7 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
     let not_void = &run(&losses)["not_void"];
     assert!(not_void["height"].as_u64() >= certified_height);
     assert_eq!(not_void["in_history"], true);
+    follower::require_ends(&endpoint).await;
     tell_fork(&committee, &endpoint).await;
     let anchor = [&losses[..], &["--anchor", &endpoint]].concat();
     assert_eq!(code(&anchor), Some(2));

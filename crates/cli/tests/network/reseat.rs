@@ -18,6 +18,7 @@ use quorate_types::{DomainTag, Duty, Encode, Epoch, IdentitySignature, Seats};
 
 use crate::committee::{Committee, connect, ended, finished, leisurely, quorate, until};
 use crate::feeder::Feeder;
+use crate::follower::Follower;
 use crate::handover::{identity, run};
 use crate::systemd::Systemd;
 
@@ -306,6 +307,7 @@ async fn a_word_that_shared_a_block_with_another_counts_when_it_is_sent_again() 
 async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
     let mut committee = Committee::start();
     committee.reach(&ALL, 5).await;
+    let follower = Follower::start(&committee).await;
     name_the_same(&committee);
     // One after the other, at whatever it does just then.
     for turn in 0.. {
@@ -348,12 +350,13 @@ async fn a_committee_gets_fresh_shares_while_its_members_are_killed() {
     assert_eq!(known(), real);
 
     // The configurations name shares that are no more.
+    let height = committee.highest(&ALL).await;
     for index in ALL {
         committee.kill(index);
         committee.run(index);
     }
-    let height = committee.highest(&ALL).await;
     committee.reach(&ALL, height + 20).await;
+    follower.require(&committee, height + 20, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
