@@ -54,7 +54,7 @@ pub(crate) struct FollowArgs {
     /// The first height, from 1 to one above the newest; without it, the next one that is certified.
     #[arg(long, value_name = "HEIGHT", value_parser = certified_height)]
     pub(crate) from: Option<Height>,
-    /// The last height; without it, this goes on until Ctrl-C.
+    /// The last height, with --from; without it, this goes on until Ctrl-C.
     #[arg(long, value_name = "HEIGHT", requires = "from", value_parser = certified_height)]
     pub(crate) to: Option<Height>,
     #[command(flatten)]

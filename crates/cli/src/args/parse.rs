@@ -99,7 +99,7 @@ pub(super) fn height(text: &str) -> Result<Height, std::num::ParseIntError> {
 /// A height that has a certificate: genesis has none.
 pub(super) fn certified_height(text: &str) -> Result<Height, String> {
     let height = height(text).ok().filter(|height| height.0 > 0);
-    height.ok_or_else(|| "heights with a certificate are numbered from 1".into())
+    height.ok_or_else(|| "expected a height from 1 on, in digits alone".into())
 }
 
 pub(super) fn asset(text: &str) -> Result<(AssetId, u8), String> {

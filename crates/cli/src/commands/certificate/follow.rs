@@ -96,7 +96,7 @@ const fn after(height: Height) -> Height {
 fn line(header: &Header) -> String {
     let (height, epoch) = (header.height, header.epoch);
     let (time, hash) = (time_of(header.timestamp_ms), header.hash());
-    format!("height {height}  epoch {epoch}  {time:29}  {hash}")
+    format!("height {height}  epoch {epoch}  {time:29}  header {hash}")
 }
 
 /// Certificates that were verified, each the successor of the one before.
@@ -173,7 +173,7 @@ where
         opened.unwrap_or_else(|_| Err(silent()))
     };
     let mut opened = Ok(open(start.clone()).await.map_err(End::Refused)?);
-    let (mut away_since, mut stands_still) = (None, false);
+    let (mut away_since, mut stands_still, mut was_heard) = (None, false, false);
     loop {
         let status = match opened {
             Err(status) => status,
@@ -184,7 +184,10 @@ where
                     Ok(None) => break Status::unavailable("the stream has ended"),
                     Err(_) => break silent(),
                 };
-                away_since = None;
+                was_heard = true;
+                if away_since.take().is_some() {
+                    tell!("the stream goes on");
+                }
                 let Some(Event::Certificate(certificate)) = event.event else {
                     if !std::mem::replace(&mut stands_still, true) {
                         tell!("the validator answers, and has no new height; waiting");
@@ -206,6 +209,8 @@ where
                     above: Height(last),
                 });
             }
+            // Another listener may grant anything, and gives no validator's reason.
+            (None, _, None) if !was_heard => return Err(End::Refused(status)),
             (Some(ErrorReason::CursorPruned), ..) => return Err(End::Refused(status)),
             (.., Some(since)) if Instant::now() >= since + AWAY => {
                 return Err(End::Refused(status));

@@ -166,6 +166,14 @@ async fn a_stream_that_breaks_or_falls_silent_goes_on_behind_the_last_height() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_turn_before_the_first_height_is_waited_out() {
+    let turning = Ok(vec![Err(Fault::shutting_down().into())]);
+    let followed = followed([turning, away(), Ok(vec![height(3)])]).await;
+    followed.end.unwrap();
+    assert_eq!(followed.asked, [FROM; 3]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn each_absence_is_borne_for_so_long() {
     let long = || (0..50).map(|_| away());
     let broken = |number| [Ok(vec![height(number), away()])];
@@ -187,6 +195,8 @@ async fn what_asking_again_cannot_mend_ends_it_at_once() {
 
     let never_granted = followed([away(), Ok(vec![height(3)])]).await;
     assert!(matches!(never_granted.end, Err(End::Refused(_))));
+    let no_validator = followed([Ok(vec![away()]), Ok(vec![height(3)])]).await;
+    assert!(matches!(no_validator.end, Err(End::Refused(_))));
     let forged = followed([Ok(vec![height(0), height(3)])]).await;
     assert!(matches!(forged.end, Err(End::Taking(_))));
 }
