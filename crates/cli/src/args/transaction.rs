@@ -62,7 +62,7 @@ pub(crate) struct PayeeArgs {
     #[arg(long, required_unless_present = "to_new", value_parser = account_id)]
     pub(crate) to: Option<AccountId>,
     /// Somebody who has no account yet: the payment opens it, and pays for it where accounts cost something. The owner is the
-    /// `public key` that `quorate keys show` prints. Give the `account` with --to as well: then a wrong key cannot lose the payment.
+    /// `public key` that `quorate keys show` prints. Ask the owner for the `account` too, for --to: without that a wrong key can lose the payment.
     #[arg(long, value_name = "OWNER[:SUB]", value_parser = owner)]
     pub(crate) to_new: Option<(IdentityKey, u32)>,
 }

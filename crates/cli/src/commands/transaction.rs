@@ -265,6 +265,12 @@ pub(crate) async fn run(
                     return Err(Failure::new(Kind::Usage, error));
                 }
             };
+            if let (None, Some((owner, sub))) = (payee.to, payee.to_new) {
+                tell!(
+                    "warning: without --to a wrong key can lose the payment. This pays the account {}: is that the one that its owner names?",
+                    AccountId::derive(&owner, sub)
+                );
+            }
             let follow = follow.as_deref();
             Box::pin(carry_out(
                 &order, &from_key, &signing, follow, endpoint, json,
@@ -398,8 +404,8 @@ pub(crate) async fn carry_out(
 fn not_owned(to: &AccountId, owner: &IdentityKey, sub: u32) -> Failure {
     let error =
         anyhow!("--to {to} is not the account of --to-new {owner}:{sub}; nothing was signed");
-    let advice = "Ask its owner for both again: --to takes the `account` of `quorate keys show`, and --to-new the `public key`, \
-                  with :SUB for a sub-account.";
+    let advice = "Ask its owner for both again: --to takes the `account` of `quorate keys show`, and --to-new the `public key`. \
+                  For a sub-account --to-new ends with :SUB; --sub is the payer's.";
     Failure::new(Kind::Usage, error).advise(advice.to_owned())
 }
 

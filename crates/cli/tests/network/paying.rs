@@ -152,6 +152,7 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
         let (code, told) = to_new(&mistaken);
         assert_eq!(code, Some(2), "{told}");
         assert!(told.contains("not the `account`"), "{told}");
+        assert!(told.contains("warning: without --to"), "{told}");
         assert!(told.contains(&format!("--to {id}")), "{told}");
     }
 }
