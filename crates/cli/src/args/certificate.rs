@@ -19,7 +19,7 @@ pub(crate) enum CertificateCommand {
         #[command(flatten)]
         trust: TrustArgs,
     },
-    /// Prints a line for each height as it becomes final, verified and without gaps; with --json, what `certificate show` does.
+    /// Prints a line for each height as it becomes final, verified and without gaps; with --json each is a whole certificate.
     Follow(FollowArgs),
     /// Verifies what `certificate show --json` printed; needs no network without --losses and --anchor.
     Verify {
