@@ -103,6 +103,7 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let (code, told) = tx(&pay, &payer);
     assert_eq!(code, Some(10), "{told}");
     assert!(told.contains(&format!("--to {account}")), "{told}");
+    assert!(told.contains("if its owner names that one"), "{told}");
 
     // A payment is called off by one of nothing with its number.
     let with_number = |to: &str, amount: &str| {

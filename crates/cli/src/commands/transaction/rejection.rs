@@ -87,7 +87,7 @@ pub(super) async fn explain(
             if is_rejected_with(&failure, RejectCode::AccountExists) =>
         {
             return failure.context(format!(
-                "the account {to} is open already: pay to it with --to {to} alone"
+                "the account {to} is open already: if its owner names that one, pay to it with --to {to} alone"
             ));
         }
         (Body::OpenAccount { .. }, _) | (_, false) => return failure,
