@@ -14,7 +14,7 @@ use quorate_console::{output, tell};
 use quorate_rpc::ledger::v1::SubscribeFinalityRequest;
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::types::v1::Certificate;
-use quorate_types::Header;
+use quorate_types::{Header, Height};
 
 use self::chain::Chain;
 use self::subscription::{End, follow};
@@ -67,16 +67,23 @@ pub(super) async fn run(args: FollowArgs, endpoint: &str, json: bool) -> Result<
             let error = anyhow!(
                 "the shard was lost, says {endpoint}: what stands here above height {above} is void"
             );
-            let advice = format!("Undo that, and go on with --from {}", above.0.saturating_add(1));
+            let advice = format!("Undo that. {}", go_on(above));
             Err(Failure::new(Kind::Void, error).advise(advice))
         }
         Err(End::Refused(status)) => Err(match chain.last() {
             None => client.refused(&status),
-            Some(last) => client.refused(&status).advise(format!(
-                "Go on with --from {}, at any validator of the chain: that height must come again with the same header.",
-                last.height
-            )),
+            Some(last) => client.refused(&status).advise(go_on(last.height)),
         }),
+    }
+}
+
+/// How another run begins for whoever keeps the heights up to this one: with one that it can compare.
+fn go_on(kept: Height) -> String {
+    match kept {
+        Height(0) => "Begin again with --from 1.".to_owned(),
+        _ => format!(
+            "Go on with --from {kept}, at any validator of the chain: that height must come again with the same header."
+        ),
     }
 }
 
