@@ -69,7 +69,7 @@ pub(crate) use validator::{ValidatorCommand, ValidatorJoinArgs, ValidatorLeaveAr
 pub(crate) use venue::VenueArgs;
 
 pub(crate) use parse::{account_id, atoms, owner};
-use parse::{height, identity_key};
+use parse::{height, key_or_payee};
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -304,10 +304,13 @@ pub(crate) enum KeysCommand {
         #[command(flatten)]
         scrypt: ScryptArgs,
     },
-    /// Shows the public key of a key store; needs no passphrase.
+    /// Shows the public key of a key store, and the payee that its owner gives to payers; needs no passphrase.
     Show {
         /// The key store.
         file: PathBuf,
+        /// The sub-account whose id and payee are shown.
+        #[arg(long, default_value_t = 0)]
+        sub: u32,
     },
     /// Puts another passphrase on key stores, or on all of a stopped validator's. If it is interrupted, run it again.
     Passphrase(NewPassphraseArgs),
@@ -317,7 +320,7 @@ pub(crate) enum KeysCommand {
 pub(crate) enum AccountCommand {
     /// Shows an account after verifying the proof of its state.
     Show {
-        /// The account: 64 hexadecimal digits.
+        /// The account: its payee, or its id of 64 hexadecimal digits.
         #[arg(value_parser = account_id)]
         id: AccountId,
         /// The height to read at; without it, the highest certified one.
@@ -328,10 +331,10 @@ pub(crate) enum AccountCommand {
     },
     /// Prints the id of an owner's account.
     Id {
-        /// The owner's key: 64 hexadecimal digits.
-        #[arg(value_parser = identity_key)]
-        owner: IdentityKey,
-        /// The sub-account number.
+        /// The owner's key of 64 hexadecimal digits, or a payee.
+        #[arg(value_parser = key_or_payee)]
+        owner: (IdentityKey, Option<u32>),
+        /// The sub-account number, for a key: a payee has its own.
         #[arg(long, default_value_t = 0)]
         sub: u32,
     },

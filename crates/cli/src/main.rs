@@ -16,6 +16,7 @@ mod identity_lock;
 mod log;
 mod margin;
 mod owner;
+mod payee;
 mod relay;
 mod shown;
 mod supervisor;

@@ -29,7 +29,8 @@ pub(crate) struct ChainArgs {
     /// An asset, as `ID:DECIMALS`; ascending.
     #[arg(long = "asset", value_name = "ID:DECIMALS", value_parser = asset)]
     pub(crate) assets: Vec<(AssetId, u8)>,
-    /// A first balance, as `OWNER:ASSET:ATOMS`. The owner is the `public key` that `quorate keys show` prints.
+    /// A first balance, as `OWNER:ASSET:ATOMS`. The owner is the `payee` that `quorate keys show` prints, or its `public key`, which has
+    /// no checksum.
     #[arg(long = "allocation", value_name = "OWNER:ASSET:ATOMS", value_parser = allocation)]
     pub(crate) allocations: Vec<(IdentityKey, AssetId, u128)>,
     /// What a transfer costs, in atoms of the fee asset.

@@ -99,7 +99,6 @@ impl FromStr for MarginSubject {
     type Err = !;
 
     fn from_str(text: &str) -> Result<Self, !> {
-        let account = AccountId::from_hex(text);
-        Ok(account.map_or_else(|| Self::File(text.into()), Self::Account))
+        Ok(account_id(text).map_or_else(|_| Self::File(text.into()), Self::Account))
     }
 }

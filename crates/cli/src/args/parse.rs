@@ -10,6 +10,7 @@ use quorate_types::{
 };
 
 use crate::owner::{NOBODYS, can_be_owned};
+use crate::payee::Payee;
 
 /// Where others reach somebody.
 pub(super) fn reachable(text: &str) -> Result<String, AddressError> {
@@ -33,11 +34,24 @@ pub(super) fn identity_key(text: &str) -> Result<IdentityKey, String> {
     Ok(key)
 }
 
-/// The owner of an account that is not open yet, and its sub-account number.
+/// An owner's key by itself, or in a payee: then with the number of one account.
+pub(super) fn key_or_payee(text: &str) -> Result<(IdentityKey, Option<u32>), String> {
+    match Payee::if_meant(text)? {
+        Some(Payee { owner, sub }) => Ok((owner, Some(sub))),
+        None => Ok((identity_key(text)?, None)),
+    }
+}
+
+/// An account's owner and its sub-account number: a payee, `KEY:SUB`, or a key for its first account.
 pub(crate) fn owner(text: &str) -> Result<(IdentityKey, u32), String> {
-    let (key, sub) = text.split_once(':').unwrap_or((text, "0"));
+    let Some((key, sub)) = text.split_once(':') else {
+        return key_or_payee(text).map(|(key, sub)| (key, sub.unwrap_or(0)));
+    };
     let sub = sub.parse().map_err(|_| "expected OWNER or OWNER:SUB")?;
-    Ok((identity_key(key)?, sub))
+    match key_or_payee(key)? {
+        (key, None) => Ok((key, sub)),
+        (_, Some(_)) => Err("a payee has its number in it, and takes no :SUB".into()),
+    }
 }
 
 pub(super) fn known_rules(text: &str) -> Result<RulesNumber, String> {
@@ -63,8 +77,13 @@ pub(super) fn predecessor(text: &str) -> Result<Predecessor, String> {
     })
 }
 
+/// An account, by its id or its payee.
 pub(crate) fn account_id(text: &str) -> Result<AccountId, String> {
-    hexadecimal(text, AccountId::from_hex(text), AccountId::LENGTH)
+    match Payee::if_meant(text)? {
+        Some(payee) => Ok(payee.account()),
+        None => hexadecimal(text, AccountId::from_hex(text), AccountId::LENGTH)
+            .map_err(|error| format!("{error}; a payee would begin with `quorate1`")),
+    }
 }
 
 pub(super) fn transaction_id(text: &str) -> Result<TransactionId, String> {
@@ -133,11 +152,17 @@ pub(super) fn allocation(text: &str) -> Result<(IdentityKey, AssetId, u128), Str
     let parts: Vec<&str> = text.split(':').collect();
     let [owner, asset, amount] = parts[..] else {
         return Err(
-            "a first balance is `OWNER:ASSET:ATOMS`, the owner's key in hexadecimal".into(),
+            "a first balance is `OWNER:ASSET:ATOMS`, the owner as a payee or a key in hexadecimal"
+                .into(),
         );
     };
     let asset = asset_id(asset).map_err(|_| "the asset is a number, as in --asset")?;
-    Ok((identity_key(owner)?, asset, atoms(amount)?))
+    match key_or_payee(owner)? {
+        (owner, None | Some(0)) => Ok((owner, asset, atoms(amount)?)),
+        (_, Some(sub)) => Err(format!(
+            "first balances go to an owner's first account, and this is the payee of sub-account {sub}"
+        )),
+    }
 }
 
 #[cfg(test)]
@@ -170,13 +195,35 @@ mod tests {
     }
 
     #[test]
-    fn who_is_paid_first_is_named_by_key_and_number() {
+    fn an_owner_is_named_by_key_and_number() {
         let key = IdentityKey::from_hex(KEY).unwrap();
         assert_eq!(owner(KEY), Ok((key, 0)));
         assert_eq!(owner(&format!("{KEY}:7")), Ok((key, 7)));
         assert!(owner(&format!("{KEY}:x")).unwrap_err().contains("SUB"));
         let account = AccountId::derive(&key, 0).to_hex();
         assert_eq!(owner(&account).unwrap_err(), NOBODYS);
+    }
+
+    #[test]
+    fn a_payee_stands_for_its_account_and_for_its_owner() {
+        let key = IdentityKey::from_hex(KEY).unwrap();
+        let [first, seventh] = [0, 7].map(|sub| Payee { owner: key, sub }.to_string());
+        assert_eq!(account_id(&seventh), Ok(AccountId::derive(&key, 7)));
+        assert_eq!(owner(&seventh), Ok((key, 7)));
+        let balance = |owner: &str| allocation(&format!("{owner}:3:5"));
+        assert_eq!(balance(&first), Ok((key, AssetId(3), 5)));
+        let mistyped = first.replace("quorate1", "quoratel");
+        for (refused, reason) in [
+            (balance(&seventh).err(), "sub-account 7"),
+            (owner(&format!("{first}:7")).err(), "no :SUB"),
+            (balance(&mistyped).err(), "mistyped"),
+            (owner(&mistyped).err(), "mistyped"),
+            (account_id(&mistyped).err(), "mistyped"),
+            (account_id(&first[1..]).err(), "`quorate1`"),
+        ] {
+            let refused = refused.expect(reason);
+            assert!(refused.contains(reason), "{refused}");
+        }
     }
 
     #[test]

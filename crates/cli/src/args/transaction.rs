@@ -4,11 +4,12 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 use quorate_console::client::listener;
-use quorate_types::{AccountId, AssetId, IdentityKey, Predecessor, ShardId, TransactionId};
+use quorate_types::{AccountId, AssetId, Predecessor, ShardId, TransactionId};
 
 use super::keys::PassphraseArgs;
-use super::parse::{account_id, asset_id, atoms, owner, predecessor, shard_id, transaction_id};
+use super::parse::{account_id, asset_id, atoms, predecessor, shard_id, transaction_id};
 use super::trust::TrustArgs;
+use crate::payee::Payee;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TransactionCommand {
@@ -58,13 +59,13 @@ pub(crate) enum TransactionCommand {
 /// Who is paid.
 #[derive(Debug, Args)]
 pub(crate) struct PayeeArgs {
-    /// The receiving account.
+    /// The receiving account: its payee, or its id.
     #[arg(long, required_unless_present = "to_new", value_parser = account_id)]
     pub(crate) to: Option<AccountId>,
-    /// Somebody who has no account yet: the payment opens it, and pays for it where accounts cost something. The owner is the
-    /// `public key` that `quorate keys show` prints. Ask the owner for the `account` too, for --to: without that a wrong key can lose the payment.
-    #[arg(long, value_name = "OWNER[:SUB]", value_parser = owner)]
-    pub(crate) to_new: Option<(IdentityKey, u32)>,
+    /// An account that is not open yet: the payment opens it, and pays for it where accounts cost something. Ask its owner for the
+    /// `payee` that `quorate keys show` prints.
+    #[arg(long, value_name = "PAYEE", conflicts_with = "to")]
+    pub(crate) to_new: Option<Payee>,
 }
 
 #[derive(Debug, Args)]

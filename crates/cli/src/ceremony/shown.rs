@@ -10,6 +10,7 @@ use serde::Serialize;
 use crate::commands::genesis::{
     ShownAllocation, ShownMarket, ShownRounds, execution, first_balances,
 };
+use crate::payee::Payee;
 
 /// A definition, verified.
 #[derive(Serialize)]
@@ -55,6 +56,8 @@ pub(crate) struct ShownMember {
     index: Option<usize>,
     name: String,
     identity: String,
+    /// The identity's first account.
+    payee: String,
     address: String,
     encryption_key: String,
 }
@@ -69,10 +72,12 @@ struct ShownPrevious {
 
 impl ShownMember {
     pub(crate) fn new(index: Option<usize>, enrolment: &Enrolment) -> Self {
+        let owner = enrolment.identity;
         Self {
             index,
             name: enrolment.name.clone(),
             identity: enrolment.identity.to_hex(),
+            payee: Payee { owner, sub: 0 }.to_string(),
             address: enrolment.address.clone(),
             encryption_key: enrolment.encryption_key.to_hex(),
         }
@@ -82,6 +87,7 @@ impl ShownMember {
         output::list([
             ("name", self.name.clone()),
             ("identity", self.identity.clone()),
+            ("payee", self.payee.clone()),
             ("address", self.address.clone()),
             ("encryption key", self.encryption_key.clone()),
         ])

@@ -3,9 +3,10 @@
 mod status;
 mod suspended;
 
+use anyhow::anyhow;
 use quorate_console::caught_up::warn_if_behind;
 use quorate_console::client::Client;
-use quorate_console::failure::Failure;
+use quorate_console::failure::{Failure, Kind};
 use quorate_console::output;
 use quorate_console::tell;
 use quorate_console::trust::{Trust, unverified};
@@ -198,7 +199,12 @@ pub(crate) async fn run(
             show(id, height, &trust, endpoint, json).await
         }
         AccountCommand::Id { owner, sub } => {
-            let id = AccountId::derive(&owner, sub).to_hex();
+            let (owner, named) = owner;
+            if named.is_some() && sub != 0 {
+                let error = anyhow!("a payee has its number in it, and takes no --sub");
+                return Err(Failure::new(Kind::Usage, error));
+            }
+            let id = AccountId::derive(&owner, named.unwrap_or(sub)).to_hex();
             output::print(json, &id, String::clone)?;
             Ok(())
         }

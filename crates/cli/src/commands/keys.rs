@@ -10,23 +10,26 @@ use quorate_console::{output, shell};
 use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::{KeyKind, Keystore, KeystoreError, PublicKey};
 use quorate_node::random;
-use quorate_types::AccountId;
 use serde::Serialize;
 
 use crate::args::{KeysCommand, PASSPHRASE};
+use crate::payee::Payee;
 
 #[derive(Serialize)]
 struct Shown {
     file: String,
     kind: &'static str,
     public_key: String,
-    /// The identity's first account.
+    /// One of the key's accounts: the first, unless another is asked for.
     #[serde(skip_serializing_if = "Option::is_none")]
     account: Option<String>,
+    /// The same account, as payers are told it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    payee: Option<String>,
 }
 
 pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
-    let (file, public) = match command {
+    let (file, public, sub) = match command {
         KeysCommand::New {
             out,
             passphrase,
@@ -63,16 +66,16 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
             let secret = IdentitySecret::generate(&mut rng);
             let keystore = Keystore::seal_identity(&secret, &passphrase, scrypt.cost(), &mut rng);
             keystore.write_new(&file).or_fail(Kind::File)?;
-            (file, keystore.public())
+            (file, keystore.public(), 0)
         }
-        KeysCommand::Show { file } => {
+        KeysCommand::Show { file, sub } => {
             let public = Keystore::read(&file).or_fail(Kind::File)?.public();
-            (file, public)
+            (file, public, sub)
         }
         KeysCommand::Passphrase(args) => return passphrase::run(&args, json),
     };
-    let account = match public {
-        PublicKey::Identity(key) => Some(AccountId::derive(&key, 0).to_hex()),
+    let payee = match public {
+        PublicKey::Identity(owner) => Some(Payee { owner, sub }),
         PublicKey::Share(_) | PublicKey::Encryption(_) => None,
     };
     let shown = Shown {
@@ -83,7 +86,8 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
             KeyKind::Encryption => "encryption",
         },
         public_key: public.to_hex(),
-        account,
+        account: payee.map(|payee| payee.account().to_hex()),
+        payee: payee.map(|payee| payee.to_string()),
     };
     output::print(json, &shown, |shown| {
         let mut text = output::list([
@@ -91,8 +95,8 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
             ("kind", public.kind().to_string()),
             ("public key", shown.public_key.clone()),
         ]);
-        if let Some(account) = &shown.account {
-            text.push_str(&format!("account     {account}\n"));
+        if let (Some(account), Some(payee)) = (&shown.account, &shown.payee) {
+            text.push_str(&format!("account     {account}\npayee       {payee}\n"));
         }
         text
     })?;

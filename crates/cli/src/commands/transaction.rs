@@ -32,7 +32,7 @@ use super::account;
 use super::follow::{self, Destination};
 use super::run::Stop;
 use crate::args::{SigningArgs, TransactionCommand, TrustArgs, Wait};
-use crate::owner::NOBODYS;
+use crate::payee::Payee;
 use effects::ShownFee;
 pub(crate) use effects::{ShownDelta, ShownWithdrawal};
 pub(crate) use events::ShownEvent;
@@ -251,26 +251,17 @@ pub(crate) async fn run(
                     abroad: to_shard,
                     post,
                 },
-                (Some(to), Some((owner, sub))) if to != AccountId::derive(&owner, sub) => {
-                    return Err(not_owned(&to, &owner, sub));
-                }
-                (_, Some((owner, sub))) => Order::PayNew {
+                (_, Some(Payee { owner, sub })) => Order::PayNew {
                     owner,
                     sub,
                     asset,
                     amount,
                 },
                 (None, None) => {
-                    let error = anyhow!("give --to ACCOUNT, or --to-new OWNER");
+                    let error = anyhow!("give --to ACCOUNT, or --to-new PAYEE");
                     return Err(Failure::new(Kind::Usage, error));
                 }
             };
-            if let (None, Some((owner, sub))) = (payee.to, payee.to_new) {
-                tell!(
-                    "warning: without --to a wrong key can lose the payment. This pays the account {}: is that the one that its owner names?",
-                    AccountId::derive(&owner, sub)
-                );
-            }
             let follow = follow.as_deref();
             Box::pin(carry_out(
                 &order, &from_key, &signing, follow, endpoint, json,
@@ -305,9 +296,6 @@ pub(crate) async fn carry_out(
     }
     if signing.sequence.is_none() {
         caught_up(&client).await?;
-    }
-    if let Order::PayNew { owner, .. } = order {
-        require_no_account(&client, &trust, owner).await?;
     }
     let witnesses = Witnesses::look(signing, &trust, &client).await?;
     let destination = match follow {
@@ -392,38 +380,12 @@ pub(crate) async fn carry_out(
         let advice = format!(
             "Its owner opens it there, with that shard's genesis file:\n  \
              quorate tx create-account --from-key KEYSTORE --genesis FILE --endpoint {}\n\
-             Where accounts have a price, a payment on that shard does, with --to ACCOUNT --to-new PUBLIC-KEY.",
+             Where accounts have a price, a payment on that shard does, with --to-new PAYEE.",
             follow.unwrap_or("URL")
         );
         return Err(Failure::new(Kind::Rejected, error).advise(advice));
     }
     Ok(())
-}
-
-/// The failure for a `--to` and a `--to-new` that name different accounts.
-fn not_owned(to: &AccountId, owner: &IdentityKey, sub: u32) -> Failure {
-    let error =
-        anyhow!("--to {to} is not the account of --to-new {owner}:{sub}; nothing was signed");
-    let advice = "Ask its owner for both again: --to takes the `account` of `quorate keys show`, and --to-new the `public key`. \
-                  For a sub-account --to-new ends with :SUB; --sub is the payer's.";
-    Failure::new(Kind::Usage, error).advise(advice.to_owned())
-}
-
-/// Refuses an owner that is an account's id. Some ids look like keys, and nobody could spend what is paid to their "owner".
-async fn require_no_account(
-    client: &Client,
-    trust: &Trust,
-    owner: &IdentityKey,
-) -> Result<(), Failure> {
-    let id = AccountId(owner.0);
-    match account::read_free(client, trust, &id).await? {
-        (None, _) => Ok(()),
-        (Some(_), _) => {
-            let error = anyhow!("--to-new {id}: {NOBODYS}");
-            let advice = format!("That account is open: pay to it with --to {id}");
-            Err(Failure::new(Kind::Usage, error).advise(advice))
-        }
-    }
 }
 
 /// Adds the shard's epoch to the rejection of an atomic transaction whose expiry does not fit it.

@@ -212,9 +212,14 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
     let [enrol] = &commands("Everybody enrols")[..] else {
         panic!("one command enrols");
     };
-    for person in all.clone() {
-        town.run(person, enrol);
-    }
+    let payees: Vec<String> = (all.clone())
+        .map(|person| {
+            town.run(person, enrol);
+            let told = read(&town.home(person).join("log"));
+            let payee = told.lines().find_map(|line| line.strip_prefix("payee "));
+            payee.expect("enrolling shows it").trim().to_owned()
+        })
+        .collect();
     for person in all.clone().skip(1) {
         let file = format!("{}.json", PEOPLE[person]);
         let enrolment = town.home(person).join("enrolment.json");
@@ -223,7 +228,7 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
     let [invite] = &commands("Ada invites")[..] else {
         panic!("one command invites");
     };
-    town.run(0, &invite.replace("KEY", &town.identity(0)));
+    town.run(0, &invite.replace("PAYEE", &payees[0]));
     for person in all.clone().skip(1) {
         let definition = town.home(0).join("ceremony.json");
         std::fs::copy(definition, town.home(person).join("ceremony.json")).unwrap();
@@ -265,7 +270,7 @@ fn four_people_start_a_chain_with_the_commands_of_the_page() {
         panic!("she looks, and pays");
     };
     town.until_ready(0, ready);
-    town.run(0, &pay.replace("OTHER", &town.identity(1)));
+    town.run(0, &pay.replace("OTHER", &payees[1]));
     assert!(read(&town.home(0).join("log")).contains("2500000 atoms"));
 
     let typed = all.len() * [enrol, make, start].len() + [invite, ready, pay].len();

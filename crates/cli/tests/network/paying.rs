@@ -2,25 +2,12 @@
 
 use std::path::Path;
 
-use curve25519_dalek::edwards::CompressedEdwardsY;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_console::shell::quoted;
-use quorate_types::{AccountId, IdentityKey};
 use serde_json::Value;
 
 use crate::committee::{Committee, ended, finished, telling, typed};
-
-/// The first sub-account of an owner whose id looks like a public key, and that id.
-fn like_a_key(owner: &str) -> (u32, String) {
-    let owner = IdentityKey::from_hex(owner).unwrap();
-    let mut accounts = (1..1000).map(|sub| (sub, AccountId::derive(&owner, sub)));
-    let found = accounts.find(|(_, id)| {
-        let point = CompressedEdwardsY(id.0).decompress();
-        point.is_some_and(|point| point.is_torsion_free())
-    });
-    found.map(|(sub, id)| (sub, id.to_hex())).unwrap()
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_first_payment_opens_an_account_that_costs_something() {
@@ -43,9 +30,14 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     );
     // An identity is a key like others, and has no account.
     let [payer, newcomer] = ["accounts/0.json", "validator-3/identity.json"].map(path);
-    let shown = finished(&["--json", "keys", "show", &newcomer]);
-    let shown: Value = serde_json::from_slice(&shown.stdout).unwrap();
-    let [owner, account] = ["public_key", "account"].map(|of| shown[of].as_str().unwrap());
+    let keys = |sub: &str| {
+        let shown = finished(&["--json", "keys", "show", &newcomer, "--sub", sub]);
+        let shown: Value = serde_json::from_slice(&shown.stdout).unwrap();
+        ["public_key", "account", "payee"].map(|of| shown[of].as_str().unwrap().to_owned())
+    };
+    let first = keys("0");
+    let [owner, account, payee] = first.each_ref().map(String::as_str);
+    let [_, third_account, third] = &keys("3");
     let tx = |what: &[&str], key: &str| {
         let keys = ["--from-key", key, "--passphrase-file", &passphrase];
         let at = ["--endpoint", &endpoint, "--genesis", &genesis];
@@ -60,12 +52,10 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
 
     let (code, told) = tx(&["create-account"], &newcomer);
     assert_eq!(code, Some(10), "{told}");
-    let both = format!("--to {account} --to-new");
-    assert!(told.contains(&format!("{both} {owner}")), "{told}");
+    assert!(told.contains(&format!("--to-new {payee} ")), "{told}");
     let (code, told) = tx(&["transfer", "--to", account, "--amount", "7"], &payer);
     assert_eq!(code, Some(10), "{told}");
-    assert!(told.contains(&format!("{both} PUBLIC-KEY")), "{told}");
-    assert!(told.contains("Keep --to"), "{told}");
+    assert!(told.contains("--to-new PAYEE"), "{told}");
     // What a payer without an account is told to run gets as far as the chain, which wants its price.
     let unopened = ["transfer", "--sub", "3", "--to", account, "--amount", "7"];
     let (code, told) = tx(&unopened, &newcomer);
@@ -75,9 +65,9 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let opened = typed(&exports, told.lines().last().unwrap());
     let told = String::from_utf8_lossy(&opened.stderr);
     assert_eq!(opened.status.code(), Some(10), "{told}");
-    assert!(told.contains(&format!("--to-new {owner}:3")), "{told}");
+    assert!(told.contains(&format!("--to-new {third} ")), "{told}");
 
-    let pay = ["transfer", "--to-new", owner, "--amount", "7"];
+    let pay = ["transfer", "--to-new", payee, "--amount", "7"];
     let (code, told) = tx(&pay, &payer);
     assert_eq!(code, Some(0), "{told}");
     let paid: Value = serde_json::from_str(&told).unwrap();
@@ -102,8 +92,7 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     );
     let (code, told) = tx(&pay, &payer);
     assert_eq!(code, Some(10), "{told}");
-    assert!(told.contains(&format!("--to {account}")), "{told}");
-    assert!(told.contains("if its owner names that one"), "{told}");
+    assert!(told.contains(&format!("{account} is open")), "{told}");
 
     // A payment is called off by one of nothing with its number.
     let with_number = |to: &str, amount: &str| {
@@ -121,10 +110,9 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     assert!(told.contains("BadSequence"), "{told}");
 
     // Who has too little is told how much, and of the fees if they are what is lacking.
-    let second = format!("{owner}:4000");
     for (amount, lacks_fees) in [("8", false), ("7", true)] {
         let (code, told) = tx(
-            &["transfer", "--to-new", &second, "--amount", amount],
+            &["transfer", "--to-new", third, "--amount", amount],
             &newcomer,
         );
         assert_eq!(code, Some(10), "{told}");
@@ -134,28 +122,30 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
         assert_eq!(told.contains("besides the fee"), lacks_fees, "{told}");
     }
 
-    // Nobody could spend what is paid to an account's id as if it were a key.
-    let (sub, id) = like_a_key(owner);
-    let to_new = |to: &str| tx(&["transfer", "--to-new", to, "--amount", "7"], &payer);
-    // While that is not open, only the account beside the key tells.
-    let checked = |key: &str| {
-        let pay = ["transfer", "--to", &id, "--to-new", key, "--amount", "7"];
-        tx(&pay, &payer)
-    };
-    for mistaken in [id.as_str(), owner] {
-        let (code, told) = checked(mistaken);
+    // Digits could be a wrong key, and nobody could spend what is paid to that.
+    let mistyped = third.replace("quorate1", "quoratel");
+    for (mistaken, reason) in [
+        (owner, "a payee is needed"),
+        (third_account, "a payee is needed"),
+        (&mistyped, "mistyped"),
+    ] {
+        let (code, told) = tx(&["transfer", "--to-new", mistaken, "--amount", "7"], &payer);
         assert_eq!(code, Some(2), "{told}");
-        assert!(told.contains("is not the account of"), "{told}");
+        assert!(told.contains(reason), "{told}");
     }
-    let (code, told) = checked(&format!("{owner}:{sub}"));
-    assert_eq!(code, Some(0), "{told}");
-    for mistaken in [id.clone(), format!("{id}:1")] {
-        let (code, told) = to_new(&mistaken);
-        assert_eq!(code, Some(2), "{told}");
-        assert!(told.contains("not the `account`"), "{told}");
-        assert!(told.contains("warning: without --to"), "{told}");
-        assert!(told.contains(&format!("--to {id}")), "{told}");
+    // One value opens a sub-account, pays to it again and shows it.
+    for flag in ["--to-new", "--to"] {
+        let (code, told) = tx(&["transfer", flag, third, "--amount", "4"], &payer);
+        assert_eq!(code, Some(0), "{told}");
     }
+    let shown = finished(&["--json", "account", "show", third, "--endpoint", &endpoint]);
+    let shown: Value = serde_json::from_slice(&shown.stdout).unwrap();
+    assert_eq!(shown["account"], *third_account);
+    assert_eq!(shown["free"][0]["atoms"], "8");
+    let id = finished(&["account", "id", third]);
+    assert_eq!(String::from_utf8_lossy(&id.stdout).trim(), third_account);
+    let other = finished(&["account", "id", third, "--sub", "4"]);
+    assert_eq!(other.status.code(), Some(2));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -113,7 +113,7 @@ async fn validators_are_upgraded_one_by_one_and_a_turn_brings_the_rules() {
     // Wallets are upgraded before the chain is, and are told what it lacks.
     let owner = run(&committee, &["keys", "show", "validator-0/identity.json"]);
     let pay = ["tx", "transfer", "--amount", "7", "--lane", "9", "--to-new"];
-    let mut pay = quorate(&[&pay[..], &[owner["public_key"].as_str().unwrap()]].concat());
+    let mut pay = quorate(&[&pay[..], &[owner["payee"].as_str().unwrap()]].concat());
     pay.args(["--from-key", "accounts/0.json", "--endpoint", &endpoint]);
     pay.args(["--passphrase-file", "passphrase"]);
     let refused = pay.current_dir(committee.path("")).output().unwrap();

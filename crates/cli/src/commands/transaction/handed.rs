@@ -22,6 +22,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
 use crate::args::{SigningArgs, Wait};
+use crate::payee::Payee;
 
 /// How long to wait for a certificate.
 const WAIT: Duration = Duration::from_secs(30);
@@ -202,8 +203,8 @@ impl Handed<'_> {
                 let story = "accounts cost something on this chain, and their owners have nothing there yet";
                 refused.context(story).advise(format!(
                     "Whoever makes the first payment opens the account, and pays for it:\n  \
-                     quorate tx transfer --from-key KEYSTORE --to {} --to-new {owner}:{sub} --amount ATOMS",
-                    AccountId::derive(&owner, sub)
+                     quorate tx transfer --from-key KEYSTORE --to-new {} --amount ATOMS",
+                    Payee { owner, sub }
                 ))
             }
             (Some(RejectCode::ChannelFull), _) => {

@@ -87,7 +87,7 @@ pub(super) async fn explain(
             if is_rejected_with(&failure, RejectCode::AccountExists) =>
         {
             return failure.context(format!(
-                "the account {to} is open already: if its owner names that one, pay to it with --to {to} alone"
+                "the account {to} is open already: pay to it with --to in place of --to-new"
             ));
         }
         (Body::OpenAccount { .. }, _) | (_, false) => return failure,
@@ -105,12 +105,12 @@ pub(super) async fn explain(
     };
     failure
         .context(format!("the account to be paid, {to}, does not exist{elsewhere}"))
-        .advise(format!(
-            "Check its digits. If they are right, ask its owner for the `public key` of `quorate keys show`, and open it by paying with\n  \
-             --to {to} --to-new PUBLIC-KEY\n\
-             Keep --to: without it a wrong key can lose the payment. Where accounts have no price, its owner can open it too:\n  \
+        .advise(
+            "A payment opens it with --to-new PAYEE in place of --to: its owner has the `payee` from `quorate keys show`.\n\
+             Where accounts have no price, the owner can open it too:\n  \
              quorate tx create-account --from-key KEYSTORE"
-        ))
+                .to_owned(),
+        )
 }
 
 /// The command that opens the payer's account, on the chain that it has tried to pay on.

@@ -218,9 +218,8 @@ async fn who_cannot_pay_for_an_account_learns_who_opens_it() {
     let failure = outcome.expect_err("it costs something");
     assert_eq!(failure.kind(), Kind::Rejected);
     let owner = IdentitySecret::from_bytes(&[5; 32]).public();
-    let account = AccountId::derive(&owner, 0);
-    let command =
-        format!("quorate tx transfer --from-key KEYSTORE --to {account} --to-new {owner}:0 ");
+    let payee = Payee { owner, sub: 0 };
+    let command = format!("quorate tx transfer --from-key KEYSTORE --to-new {payee} ");
     assert!(failure.to_string().contains(&command), "{failure}");
 }
 

@@ -1,0 +1,158 @@
+//! An account as people hand it to each other: its owner's key and its number under a checksum (ADR 0069).
+
+use std::fmt;
+use std::str::FromStr;
+
+use bech32::primitives::decode::CheckedHrpstring;
+use bech32::{Bech32m, Hrp};
+use quorate_types::{AccountId, IdentityKey};
+
+use crate::owner::can_be_owned;
+
+const PREFIX: Hrp = Hrp::parse_unchecked("quorate");
+/// Characters of every payee.
+const LENGTH: usize = 72;
+
+/// All that it takes to open an account, and to pay to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Payee {
+    pub(crate) owner: IdentityKey,
+    pub(crate) sub: u32,
+}
+
+/// Why a text is no payee.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum PayeeError {
+    #[error(
+        "a payee is needed, which begins with `quorate1`: ask the account's owner for the `payee` that `quorate keys show` prints. \
+         Keys and ids have no checksum, and a wrong one would lose the money"
+    )]
+    Other,
+    #[error("a payee has {LENGTH} characters, this has {0}: copy it again")]
+    Length(usize),
+    #[error("this payee is mistyped, for its checksum is wrong: copy it again")]
+    Checksum,
+    #[error("the program that made this payee is at fault: it names no key that somebody can have")]
+    Content,
+}
+
+impl Payee {
+    pub(crate) fn account(&self) -> AccountId {
+        AccountId::derive(&self.owner, self.sub)
+    }
+
+    /// The payee in a text, or `None` if that is not meant to be one.
+    pub(crate) fn if_meant(text: &str) -> Result<Option<Self>, String> {
+        match text.parse() {
+            Ok(payee) => Ok(Some(payee)),
+            Err(PayeeError::Other) => Ok(None),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}
+
+impl fmt::Display for Payee {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let bytes = [&self.owner.0[..], &self.sub.to_le_bytes()].concat();
+        bech32::encode_to_fmt::<Bech32m, _>(formatter, PREFIX, &bytes).map_err(|_| fmt::Error)
+    }
+}
+
+impl FromStr for Payee {
+    type Err = PayeeError;
+
+    fn from_str(text: &str) -> Result<Self, PayeeError> {
+        let small = text.to_ascii_lowercase();
+        if !small.starts_with(PREFIX.as_str()) {
+            return Err(PayeeError::Other);
+        }
+        let length = text.chars().count();
+        if length != LENGTH {
+            return Err(PayeeError::Length(length));
+        }
+        let checked = CheckedHrpstring::new::<Bech32m>(text).map_err(|_| PayeeError::Checksum)?;
+        let bytes: Vec<u8> = checked.byte_iter().collect();
+        let (owner, sub) = bytes.split_first_chunk().ok_or(PayeeError::Content)?;
+        let payee = Self {
+            owner: IdentityKey(*owner),
+            sub: u32::from_le_bytes(sub.try_into().map_err(|_| PayeeError::Content)?),
+        };
+        // Another prefix, or bits behind the last byte, would make a second text for one account.
+        if payee.to_string() != small || !can_be_owned(&payee.owner) {
+            return Err(PayeeError::Content);
+        }
+        Ok(payee)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The key of test 1 of RFC 8032 section 7.1. The texts with checksums are those of Python's package `bech32m`.
+    const KEY: &str = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
+    const SEVENTEENTH: &str =
+        "quorate16adfsqvzky9t042tlmfujeq88g8wzuhnm2nzxfd0qgdx3ac82ydpzqqqqq8ulu97";
+
+    #[test]
+    fn a_payee_is_written_as_the_manual_says() {
+        let owner = IdentityKey::from_hex(KEY).unwrap();
+        let payee = Payee { owner, sub: 17 };
+        assert_eq!(payee.to_string(), SEVENTEENTH);
+        assert_eq!(SEVENTEENTH.parse(), Ok(payee));
+        assert_eq!(SEVENTEENTH.to_uppercase().parse(), Ok(payee));
+        let page = include_str!("../../../docs/payment-formats.md");
+        assert!(page.contains(KEY) && page.contains(SEVENTEENTH));
+        let last = Payee {
+            owner,
+            sub: u32::MAX,
+        };
+        assert_eq!(last.to_string().parse(), Ok(last));
+    }
+
+    #[test]
+    fn no_slip_of_the_hand_makes_another_payee() {
+        let right: Vec<char> = SEVENTEENTH.chars().collect();
+        let mut tried = 0;
+        let mut refuse = |change: &dyn Fn(&mut Vec<char>)| {
+            let mut changed = right.clone();
+            change(&mut changed);
+            let text = String::from_iter(changed);
+            if text != SEVENTEENTH {
+                assert!(text.parse::<Payee>().is_err(), "{text}");
+                tried += 1;
+            }
+        };
+        for at in 0..LENGTH {
+            for other in ('0'..='9').chain('a'..='z').chain(['Q', ' ', 'é']) {
+                refuse(&|text| text[at] = other);
+                refuse(&|text| text.insert(at, other));
+            }
+            refuse(&|text| drop(text.drain(at..=at)));
+            refuse(&|text| text.swap(at, (at + 1) % LENGTH));
+        }
+        assert!(tried > 5000, "{tried}");
+    }
+
+    #[test]
+    fn what_is_no_payee_is_told_why() {
+        let start = &SEVENTEENTH[..59];
+        for (text, reason) in [
+            (KEY.to_owned(), PayeeError::Other),
+            (String::new(), PayeeError::Other),
+            // A key without a number.
+            (format!("{start}qq267tj"), PayeeError::Length(66)),
+            // The checksum of Bech32, without the m.
+            (format!("{start}pzqqqqqjq0squ"), PayeeError::Checksum),
+            // A bit behind the last byte.
+            (format!("{start}pzqqqqp62tfcv"), PayeeError::Content),
+            // Zeros for a key.
+            (
+                format!("quorate1{}j90ux2", "q".repeat(58)),
+                PayeeError::Content,
+            ),
+        ] {
+            assert_eq!(text.parse::<Payee>(), Err(reason), "{text}");
+        }
+    }
+}
