@@ -15,8 +15,6 @@ mod identity;
 mod identity_lock;
 mod log;
 mod margin;
-mod owner;
-mod payee;
 mod relay;
 mod shown;
 mod supervisor;

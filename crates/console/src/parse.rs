@@ -1,6 +1,8 @@
 //! Values of options that several programs have, from text.
 
-use quorate_types::{ChainId, ThresholdKey};
+use quorate_types::{AccountId, ChainId, ThresholdKey};
+
+use crate::payee::Payee;
 
 /// What was read of hexadecimal digits, or how many bytes they should be.
 pub fn hexadecimal<T>(text: &str, parsed: Option<T>, bytes: usize) -> Result<T, String> {
@@ -11,6 +13,15 @@ pub fn hexadecimal<T>(text: &str, parsed: Option<T>, bytes: usize) -> Result<T, 
             bytes * 2
         )
     })
+}
+
+/// An account, by its id or its payee.
+pub fn account_id(text: &str) -> Result<AccountId, String> {
+    match Payee::if_meant(text)? {
+        Some(payee) => Ok(payee.account()),
+        None => hexadecimal(text, AccountId::from_hex(text), AccountId::LENGTH)
+            .map_err(|error| format!("{error}; a payee would begin with `quorate1`")),
+    }
 }
 
 /// A group key.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use quorate_console::failure::Failure;
+use quorate_console::payee::Payee;
 use quorate_crypto::IdentitySecret;
 use quorate_dkg::VerifiedTranscript;
 use quorate_files::config::{Config, Listen, Log, PacingConfig, Peer, ShardEndpoints};
@@ -358,6 +359,12 @@ impl Network {
     /// The funded account at `index`.
     pub(crate) fn account(&self, index: usize) -> AccountId {
         AccountId::derive(&self.accounts[index].public(), 0)
+    }
+
+    /// The same account as its owner would tell it to a payer.
+    pub(crate) fn payee(&self, index: usize) -> Payee {
+        let owner = self.accounts[index].public();
+        Payee { owner, sub: 0 }
     }
 }
 

@@ -29,8 +29,8 @@ pub(crate) struct ChainArgs {
     /// An asset, as `ID:DECIMALS`; ascending.
     #[arg(long = "asset", value_name = "ID:DECIMALS", value_parser = asset)]
     pub(crate) assets: Vec<(AssetId, u8)>,
-    /// A first balance, as `OWNER:ASSET:ATOMS`. The owner is the `payee` that `quorate keys show` prints, or its `public key`, which has
-    /// no checksum.
+    /// A first balance, as `OWNER:ASSET:ATOMS`. The owner is the `payee` of its first account, as `quorate keys show` prints it, or its
+    /// `public key`, which has no checksum.
     #[arg(long = "allocation", value_name = "OWNER:ASSET:ATOMS", value_parser = allocation)]
     pub(crate) allocations: Vec<(IdentityKey, AssetId, u128)>,
     /// What a transfer costs, in atoms of the fee asset.

@@ -54,7 +54,7 @@ pub(crate) struct MarginClientArgs {
     /// Key store of the account's owner.
     #[arg(long, value_name = "KEYSTORE")]
     pub(crate) from_key: PathBuf,
-    /// The venue's account: 64 hexadecimal digits.
+    /// The venue's account: its payee, or its id of 64 hexadecimal digits.
     #[arg(long, value_name = "ACCOUNT", value_parser = account_id)]
     pub(crate) venue: AccountId,
     #[command(flatten)]

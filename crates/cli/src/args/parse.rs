@@ -2,15 +2,15 @@
 
 use quorate_console::client::listener;
 use quorate_console::decimal;
+use quorate_console::owner::{NOBODYS, can_be_owned};
+pub(crate) use quorate_console::parse::account_id;
 pub(super) use quorate_console::parse::{hexadecimal, threshold_key};
+use quorate_console::payee::Payee;
 use quorate_files::address::{AddressError, check_reachable};
 use quorate_types::{
-    AccountId, AssetId, Height, IdentityKey, Predecessor, RandomRound, Rounds, RulesNumber,
-    ShardId, TransactionId,
+    AssetId, Height, IdentityKey, Predecessor, RandomRound, Rounds, RulesNumber, ShardId,
+    TransactionId,
 };
-
-use crate::owner::{NOBODYS, can_be_owned};
-use crate::payee::Payee;
 
 /// Where others reach somebody.
 pub(super) fn reachable(text: &str) -> Result<String, AddressError> {
@@ -38,7 +38,8 @@ pub(super) fn identity_key(text: &str) -> Result<IdentityKey, String> {
 pub(super) fn key_or_payee(text: &str) -> Result<(IdentityKey, Option<u32>), String> {
     match Payee::if_meant(text)? {
         Some(Payee { owner, sub }) => Ok((owner, Some(sub))),
-        None => Ok((identity_key(text)?, None)),
+        None => (identity_key(text).map(|key| (key, None)))
+            .map_err(|error| format!("{error}. The `payee` that `quorate keys show` prints is safer, for it has a checksum")),
     }
 }
 
@@ -75,15 +76,6 @@ pub(super) fn predecessor(text: &str) -> Result<Predecessor, String> {
             .parse()
             .map_err(|_| "N must be a number below 2^64")?,
     })
-}
-
-/// An account, by its id or its payee.
-pub(crate) fn account_id(text: &str) -> Result<AccountId, String> {
-    match Payee::if_meant(text)? {
-        Some(payee) => Ok(payee.account()),
-        None => hexadecimal(text, AccountId::from_hex(text), AccountId::LENGTH)
-            .map_err(|error| format!("{error}; a payee would begin with `quorate1`")),
-    }
 }
 
 pub(super) fn transaction_id(text: &str) -> Result<TransactionId, String> {
@@ -167,6 +159,8 @@ pub(super) fn allocation(text: &str) -> Result<(IdentityKey, AssetId, u128), Str
 
 #[cfg(test)]
 mod tests {
+    use quorate_types::AccountId;
+
     use super::*;
 
     const KEY: &str = "a37a800b53b24a7837323fd61bbf29f4ece06f877bd7729d18456ce2975cfc6d";
@@ -181,7 +175,8 @@ mod tests {
         let account = AccountId::derive(&owner, 0).to_hex();
         for nobodys in [account, "0".repeat(64)] {
             let refused = allocation(&format!("{nobodys}:0:1000")).unwrap_err();
-            assert_eq!(refused, NOBODYS);
+            assert!(refused.starts_with(NOBODYS), "{refused}");
+            assert!(refused.contains("`payee`"), "{refused}");
             assert_eq!(identity_key(&nobodys).unwrap_err(), NOBODYS);
         }
         for (text, reason) in [
@@ -201,7 +196,7 @@ mod tests {
         assert_eq!(owner(&format!("{KEY}:7")), Ok((key, 7)));
         assert!(owner(&format!("{KEY}:x")).unwrap_err().contains("SUB"));
         let account = AccountId::derive(&key, 0).to_hex();
-        assert_eq!(owner(&account).unwrap_err(), NOBODYS);
+        assert!(owner(&account).unwrap_err().starts_with(NOBODYS));
     }
 
     #[test]

@@ -39,7 +39,7 @@ pub(crate) enum ProofSubject {
     },
     /// What an account holds, or that there is no such account.
     Account {
-        /// The account: 64 hexadecimal digits.
+        /// The account: its payee, or its id of 64 hexadecimal digits.
         #[arg(value_parser = account_id)]
         id: AccountId,
         /// The height to read at, one of the last 256 since the validator began this term or restarted; without it, the highest certified one.

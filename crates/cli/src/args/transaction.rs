@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 use quorate_console::client::listener;
+use quorate_console::payee::Payee;
 use quorate_types::{AccountId, AssetId, Predecessor, ShardId, TransactionId};
 
 use super::keys::PassphraseArgs;
 use super::parse::{account_id, asset_id, atoms, predecessor, shard_id, transaction_id};
 use super::trust::TrustArgs;
-use crate::payee::Payee;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TransactionCommand {
@@ -70,7 +70,7 @@ pub(crate) struct PayeeArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct SigningArgs {
-    /// Sub-account number of the owner.
+    /// Which of the signer's own sub-accounts.
     #[arg(long, default_value_t = 0)]
     pub(crate) sub: u32,
     /// Which of the account's independent sequences to use.

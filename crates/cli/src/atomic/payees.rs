@@ -42,7 +42,9 @@ pub(super) async fn require_open(
         }
         let owned = meant_by_key(account);
         let advice = match read_free(&client, &trust, &owned).await? {
-            (Some(_), _) => format!("That is the public key of an owner: its account is {owned}."),
+            (Some(_), _) => {
+                format!("That is the public key of an owner: its first account is {owned}.")
+            }
             (None, _) => "Compare it with the `account` that its owner names.".to_owned(),
         };
         let error = anyhow!("{account} gets something on shard {shard}, and has no account there");

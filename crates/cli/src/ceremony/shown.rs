@@ -4,13 +4,13 @@ use std::path::Path;
 
 use quorate_console::ceremony::fingerprint::fingerprint;
 use quorate_console::output;
+use quorate_console::payee::Payee;
 use quorate_dkg::{Ceremony, ChainPlan, Definition, Enrolment, Purpose};
 use serde::Serialize;
 
 use crate::commands::genesis::{
     ShownAllocation, ShownMarket, ShownRounds, execution, first_balances,
 };
-use crate::payee::Payee;
 
 /// A definition, verified.
 #[derive(Serialize)]

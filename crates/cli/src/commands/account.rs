@@ -311,7 +311,7 @@ async fn show(
     if !json && !shown.exists {
         let owned = meant_by_key(id);
         if let Ok((Some(_), _)) = read_free(&client, &trust, &owned).await {
-            tell!("that is the public key of an owner: its account is {owned}");
+            tell!("that is the public key of an owner: its first account is {owned}");
         }
     }
     Ok(())

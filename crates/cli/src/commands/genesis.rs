@@ -10,6 +10,7 @@ use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::transcript::read_verified;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::genesis::{agreed, bound};
+use quorate_console::owner::{NOBODYS, can_be_owned};
 use quorate_console::pin::Pin;
 use quorate_console::time::date_of;
 use quorate_console::{output, tell};
@@ -28,7 +29,6 @@ use serde::{Deserialize, Serialize};
 use self::beacon::ShownBeacon;
 pub(crate) use self::market::ShownMarket;
 use crate::args::{ChainArgs, GenesisCommand, GenesisNewArgs};
-use crate::owner::{NOBODYS, can_be_owned};
 
 /// Most first balances that are shown to people; programs get all.
 const SHOWN_BALANCES: usize = 20;

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
+use quorate_console::payee::Payee;
 use quorate_console::{output, shell};
 use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::{KeyKind, Keystore, KeystoreError, PublicKey};
@@ -13,7 +14,6 @@ use quorate_node::random;
 use serde::Serialize;
 
 use crate::args::{KeysCommand, PASSPHRASE};
-use crate::payee::Payee;
 
 #[derive(Serialize)]
 struct Shown {

@@ -29,7 +29,11 @@ async fn a_payee_who_does_not_sign_must_have_an_open_account() {
     let other = format!("--shard=2={}", one.committee.public(0));
     submit(&open, &[&other], (2, "is no validator of shard 2"));
     submit(&wrong, &[&ask], (2, "has no account there"));
-    submit(&key(&two), &[&ask], (2, &format!("its account is {open}")));
+    submit(
+        &key(&two),
+        &[&ask],
+        (2, &format!("its first account is {open}")),
+    );
     submit(&open, &[&ask], (0, "It is handed in"));
     submit(&wrong, &["--unopened"], (0, "It is handed in"));
 

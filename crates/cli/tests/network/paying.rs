@@ -82,12 +82,13 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     for (more, is_advised) in [(&repeated[..], false), (&[], true)] {
         let (code, told) = tx(&[&pay[..], more].concat(), &payer);
         assert_eq!(code, Some(10), "{told}");
-        assert_eq!(told.contains("pay to it with --to"), is_advised, "{told}");
+        assert_eq!(told.contains("take --to"), is_advised, "{told}");
+        assert_eq!(told.contains("that has paid"), is_advised, "{told}");
     }
     let mixed_up = finished(&["account", "show", owner, "--endpoint", &endpoint]);
     let told = String::from_utf8_lossy(&mixed_up.stderr);
     assert!(
-        told.contains(&format!("its account is {account}")),
+        told.contains(&format!("its first account is {account}")),
         "{told}"
     );
     let (code, told) = tx(&pay, &payer);

@@ -61,7 +61,7 @@ fn payment(network: &Network) -> String {
         "quorate tx transfer --from-key {} --passphrase-file {} --lane {FREE_LANE} --to {} --amount 1000",
         quoted(network.directory.join("accounts/0.json")),
         quoted(network.directory.join("passphrase")),
-        network.account(1)
+        network.payee(1)
     )
 }
 

@@ -111,7 +111,7 @@ impl Seen {
                 "{role}, {named}, does not exist: its owner opens it with `quorate tx create-account`"
             )),
             Other::Owns(owned) => Some(format!(
-                "{named} is no account but the public key of an owner: its account is {owned}"
+                "{named} is no account but the public key of an owner: its first account is {owned}"
             )),
         }
     }
@@ -285,6 +285,6 @@ mod tests {
         assert!(story(&seen, &grant, None).contains(&format!("{venue}, does not exist")));
         let owned = AccountId([8; 32]);
         seen.other = Other::Owns(owned);
-        assert!(story(&seen, &grant, None).contains(&format!("its account is {owned}")));
+        assert!(story(&seen, &grant, None).contains(&format!("its first account is {owned}")));
     }
 }

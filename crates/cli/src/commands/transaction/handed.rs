@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use quorate_console::client::{Client, DEADLINE, cited, was_refused, within};
 use quorate_console::failure::{Failure, Kind};
+use quorate_console::payee::Payee;
 use quorate_console::shell;
 use quorate_console::tell;
 use quorate_rpc::submit::v1::{SubmitTransactionRequest, WaitFor};
@@ -22,7 +23,6 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
 use crate::args::{SigningArgs, Wait};
-use crate::payee::Payee;
 
 /// How long to wait for a certificate.
 const WAIT: Duration = Duration::from_secs(30);

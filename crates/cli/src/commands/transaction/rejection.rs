@@ -87,7 +87,7 @@ pub(super) async fn explain(
             if is_rejected_with(&failure, RejectCode::AccountExists) =>
         {
             return failure.context(format!(
-                "the account {to} is open already: pay to it with --to in place of --to-new"
+                "the account {to} is open already. If an earlier try of yours opened it, that has paid; for another payment take --to in place of --to-new"
             ));
         }
         (Body::OpenAccount { .. }, _) | (_, false) => return failure,
@@ -96,7 +96,7 @@ pub(super) async fn explain(
     let owned = account::meant_by_key(to);
     if !absent(&owned).await {
         return failure.context(format!(
-            "{to} is no account but the public key of its owner: pay to the account {owned}"
+            "{to} is no account but the public key of an owner, whose first account is {owned}: ask which `payee` to pay"
         ));
     }
     let elsewhere = match trust.key.shard() {
@@ -107,7 +107,7 @@ pub(super) async fn explain(
         .context(format!("the account to be paid, {to}, does not exist{elsewhere}"))
         .advise(
             "A payment opens it with --to-new PAYEE in place of --to: its owner has the `payee` from `quorate keys show`.\n\
-             Where accounts have no price, the owner can open it too:\n  \
+             Where accounts have no price, the owner can open it too, a sub-account with --sub N:\n  \
              quorate tx create-account --from-key KEYSTORE"
                 .to_owned(),
         )

@@ -21,6 +21,7 @@ use quorate_console::bundle::KeyArgs;
 use quorate_console::client::ENDPOINT;
 use quorate_console::failure::Failure;
 use quorate_console::losses::LossArgs;
+use quorate_console::parse::account_id;
 use quorate_console::{tell, tls};
 use quorate_types::{AccountId, AssetId};
 
@@ -99,8 +100,8 @@ struct ProveArgs {
 struct AccountArgs {
     #[command(flatten)]
     export: ExportArgs,
-    /// The account: 64 hexadecimal digits.
-    #[arg(value_parser = |text: &str| AccountId::from_hex(text).ok_or("expected 64 hexadecimal digits"))]
+    /// The account: its payee, or its id of 64 hexadecimal digits.
+    #[arg(value_parser = account_id)]
     id: AccountId,
 }
 

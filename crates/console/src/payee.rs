@@ -15,34 +15,46 @@ const LENGTH: usize = 72;
 
 /// All that it takes to open an account, and to pay to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Payee {
-    pub(crate) owner: IdentityKey,
-    pub(crate) sub: u32,
+pub struct Payee {
+    /// The key that owns the account.
+    pub owner: IdentityKey,
+    /// The sub-account number.
+    pub sub: u32,
 }
 
 /// Why a text is no payee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum PayeeError {
+pub enum PayeeError {
+    /// It does not begin like one.
     #[error(
         "a payee is needed, which begins with `quorate1`: ask the account's owner for the `payee` that `quorate keys show` prints. \
          Keys and ids have no checksum, and a wrong one would lose the money"
     )]
     Other,
+    /// It has so many characters.
     #[error("a payee has {LENGTH} characters, this has {0}: copy it again")]
     Length(usize),
+    /// Bech32m has either small or capital letters.
+    #[error("this payee has both small and capital letters: write all of them small")]
+    Case,
+    /// A character is wrong.
     #[error("this payee is mistyped, for its checksum is wrong: copy it again")]
     Checksum,
-    #[error("the program that made this payee is at fault: it names no key that somebody can have")]
+    /// The checksum is right, and what it covers is not.
+    #[error(
+        "the program that made this payee is at fault: it is not a key that somebody can have, a number, and nothing else"
+    )]
     Content,
 }
 
 impl Payee {
-    pub(crate) fn account(&self) -> AccountId {
+    /// Its id.
+    pub fn account(&self) -> AccountId {
         AccountId::derive(&self.owner, self.sub)
     }
 
     /// The payee in a text, or `None` if that is not meant to be one.
-    pub(crate) fn if_meant(text: &str) -> Result<Option<Self>, String> {
+    pub fn if_meant(text: &str) -> Result<Option<Self>, String> {
         match text.parse() {
             Ok(payee) => Ok(Some(payee)),
             Err(PayeeError::Other) => Ok(None),
@@ -62,6 +74,8 @@ impl FromStr for Payee {
     type Err = PayeeError;
 
     fn from_str(text: &str) -> Result<Self, PayeeError> {
+        // What is pasted brings blanks and ends of lines along.
+        let text = text.trim();
         let small = text.to_ascii_lowercase();
         if !small.starts_with(PREFIX.as_str()) {
             return Err(PayeeError::Other);
@@ -69,6 +83,9 @@ impl FromStr for Payee {
         let length = text.chars().count();
         if length != LENGTH {
             return Err(PayeeError::Length(length));
+        }
+        if text != small && text != text.to_ascii_uppercase() {
+            return Err(PayeeError::Case);
         }
         let checked = CheckedHrpstring::new::<Bech32m>(text).map_err(|_| PayeeError::Checksum)?;
         let bytes: Vec<u8> = checked.byte_iter().collect();
@@ -101,6 +118,7 @@ mod tests {
         assert_eq!(payee.to_string(), SEVENTEENTH);
         assert_eq!(SEVENTEENTH.parse(), Ok(payee));
         assert_eq!(SEVENTEENTH.to_uppercase().parse(), Ok(payee));
+        assert_eq!(format!(" {SEVENTEENTH}\r\n").parse(), Ok(payee));
         let page = include_str!("../../../docs/payment-formats.md");
         assert!(page.contains(KEY) && page.contains(SEVENTEENTH));
         let last = Payee {
@@ -118,7 +136,7 @@ mod tests {
             let mut changed = right.clone();
             change(&mut changed);
             let text = String::from_iter(changed);
-            if text != SEVENTEENTH {
+            if text.trim() != SEVENTEENTH {
                 assert!(text.parse::<Payee>().is_err(), "{text}");
                 tried += 1;
             }
@@ -140,6 +158,7 @@ mod tests {
         for (text, reason) in [
             (KEY.to_owned(), PayeeError::Other),
             (String::new(), PayeeError::Other),
+            (SEVENTEENTH.replacen('q', "Q", 1), PayeeError::Case),
             // A key without a number.
             (format!("{start}qq267tj"), PayeeError::Length(66)),
             // The checksum of Bech32, without the m.
