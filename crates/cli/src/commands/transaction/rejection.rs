@@ -86,9 +86,9 @@ pub(super) async fn explain(
         (Body::OpenAccount { .. }, false)
             if is_rejected_with(&failure, RejectCode::AccountExists) =>
         {
-            return failure.context(format!(
-                "the account {to} is open already. If an earlier try of yours opened it, that has paid; for another payment take --to in place of --to-new"
-            ));
+            let advice = "If an earlier try of yours opened it, that has paid. For another payment take --to in place of --to-new.";
+            let failure = failure.context(format!("the account {to} is open already"));
+            return failure.advise(advice.to_owned());
         }
         (Body::OpenAccount { .. }, _) | (_, false) => return failure,
         (_, true) => {}
@@ -106,7 +106,7 @@ pub(super) async fn explain(
     failure
         .context(format!("the account to be paid, {to}, does not exist{elsewhere}"))
         .advise(
-            "A payment opens it with --to-new PAYEE in place of --to: its owner has the `payee` from `quorate keys show`.\n\
+            "An id may be mistyped. If the account is new, a payment opens it with --to-new PAYEE in place of --to: its owner has the `payee` from `quorate keys show`.\n\
              Where accounts have no price, the owner can open it too, a sub-account with --sub N:\n  \
              quorate tx create-account --from-key KEYSTORE"
                 .to_owned(),
