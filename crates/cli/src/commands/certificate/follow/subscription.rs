@@ -87,7 +87,8 @@ where
             }
             // Another listener may grant anything, and gives no validator's reason.
             (None, _, None) if !was_heard => return Err(End::Refused(status)),
-            (Some(ErrorReason::CursorPruned), ..) => return Err(End::Refused(status)),
+            // One that has been away may be back by state sync, and fetches the certificates below that afterwards.
+            (Some(ErrorReason::CursorPruned), _, None) => return Err(End::Refused(status)),
             (.., Some(since)) if Instant::now() >= since + AWAY => {
                 return Err(End::Refused(status));
             }
@@ -220,13 +221,32 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_validator_that_is_back_gets_time_to_fetch_the_heights_that_it_missed() {
+        let broken = || Ok(vec![height(1), away()]);
+        let lacks = || Status::from(Fault::cursor_pruned(Height(7)));
+        let fetched = Ok(vec![height(2), height(3)]);
+        let late = followed([broken(), Err(lacks()), Ok(vec![Err(lacks())]), fetched]).await;
+        late.end.unwrap();
+        assert_eq!(late.taken, [1, 2, 3]);
+
+        let lacking = (0..100).map(|_| Err(lacks()));
+        let never = followed([broken()].into_iter().chain(lacking)).await;
+        let Err(End::Refused(status)) = never.end else {
+            panic!("{:?}", never.end);
+        };
+        assert_eq!(reason_of(&status), Some(ErrorReason::CursorPruned));
+        assert_eq!(never.took, AWAY);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn what_asking_again_cannot_mend_ends_it_at_once() {
         let broken = || Ok(vec![height(1), away()]);
         let void = followed([broken(), Err(Fault::cursor_void(Height(7)).into())]).await;
         assert!(matches!(void.end, Err(End::Void { above: Height(7) })));
-        let pruned = followed([broken(), Err(Fault::cursor_pruned(Height(7)).into())]).await;
+        let overtaken = vec![height(1), Err(Fault::cursor_pruned(Height(7)).into())];
+        let pruned = followed([Ok(overtaken)]).await;
         assert!(matches!(pruned.end, Err(End::Refused(_))));
-        assert_eq!([void.took, pruned.took], [AGAIN; 2]);
+        assert_eq!([void.took, pruned.took], [AGAIN, Duration::ZERO]);
 
         let never_granted = followed([away(), Ok(vec![height(3)])]).await;
         assert!(matches!(never_granted.end, Err(End::Refused(_))));
