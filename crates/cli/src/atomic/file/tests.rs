@@ -1,3 +1,4 @@
+use quorate_console::payee::Payee;
 use quorate_crossing::AtomicStatus;
 use quorate_types::{AccountId, ChainId, GenesisAsset, NetworkShard, ThresholdKey};
 
@@ -73,6 +74,21 @@ fn the_example_says_what_it_describes() {
         },
     };
     assert_eq!(operation.body, joint.to_bytes());
+}
+
+#[test]
+fn a_payee_stands_for_an_owner_and_for_an_account() {
+    let by_digits = read(EXAMPLE).unwrap();
+    let mut text = EXAMPLE.to_owned();
+    let parties = &by_digits.operation.as_ref().unwrap().parties;
+    for (name, &Party { owner, sub }) in ["ADA", "BEN"].into_iter().zip(parties) {
+        for value in ["KEY", "ACCOUNT"] {
+            let payee = Payee { owner, sub }.to_string();
+            text = text.replace(&format!("{name}-{value}"), &payee);
+        }
+    }
+    assert_eq!(text.matches("quorate1").count(), 5);
+    assert_eq!(read(&text).unwrap(), by_digits);
 }
 
 #[test]
