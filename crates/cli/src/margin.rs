@@ -15,7 +15,7 @@ use quorate_files::read_text;
 use quorate_settlement::Body;
 use quorate_types::FeedId;
 
-use crate::args::{MarginCommand, MarginExplainArgs, MarginSubject};
+use crate::args::{MarginCommand, MarginExplainArgs, MarginSubject, account_id};
 use crate::commands::operation::Market;
 use crate::commands::transaction;
 
@@ -103,7 +103,10 @@ async fn explain(args: &MarginExplainArgs, endpoint: &str, json: bool) -> Result
 fn from_file(path: &Path) -> Result<(Facts, String), Failure> {
     let name = path.display();
     let text = read_text(path)
-        .with_context(|| format!("cannot read {name}, which is no account's id either: that has 64 hexadecimal digits"))
+        .with_context(|| match account_id(&name.to_string()) {
+            Err(why) => format!("cannot read {name}, which is no account either ({why})"),
+            Ok(_) => format!("cannot read {name}"),
+        })
         .or_fail(Kind::File)?;
     let file: File = toml::from_str(&text)
         .with_context(|| format!("{name} is not what `quorate margin` reads"))

@@ -1,6 +1,6 @@
 //! The command line of `quorate margin`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
@@ -96,35 +96,9 @@ pub(crate) enum MarginSubject {
 }
 
 impl FromStr for MarginSubject {
-    type Err = String;
+    type Err = !;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        match account_id(text) {
-            Ok(account) => Ok(Self::Account(account)),
-            Err(error) if is_like_a_payee(text) && !Path::new(text).exists() => Err(error),
-            Err(_) => Ok(Self::File(text.into())),
-        }
-    }
-}
-
-/// Whether a text is rather a mistyped payee than the name of a missing file.
-fn is_like_a_payee(text: &str) -> bool {
-    text.to_ascii_lowercase().starts_with("quorate1") && !text.contains(['.', '/'])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_payee_is_no_file_even_if_it_is_mistyped() {
-        let payee = "quorate16adfsqvzky9t042tlmfujeq88g8wzuhnm2nzxfd0qgdx3ac82ydpzqqqqq8ulu97";
-        let id = account_id(payee).unwrap();
-        assert!(matches!(payee.parse(), Ok(MarginSubject::Account(it)) if it == id));
-        let mistyped = payee.replace("ulu97", "ulu79").parse::<MarginSubject>();
-        assert!(mistyped.unwrap_err().contains("mistyped"));
-        for file in ["maker", "quorate", "quorate1.toml", "quorate1/maker"] {
-            assert!(matches!(file.parse(), Ok(MarginSubject::File(_))), "{file}");
-        }
+    fn from_str(text: &str) -> Result<Self, !> {
+        Ok(account_id(text).map_or_else(|_| Self::File(text.into()), Self::Account))
     }
 }

@@ -179,6 +179,21 @@ fn files_that_make_no_sense_are_refused_with_what_is_wrong() {
 }
 
 #[test]
+fn a_payee_is_an_account_and_a_mistyped_one_is_named() {
+    let desk = Desk::new();
+    let payee = "quorate16adfsqvzky9t042tlmfujeq88g8wzuhnm2nzxfd0qgdx3ac82ydpzqqqqq8ulu97";
+    // A listener that hangs up: who gets as far as that has read an account.
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || listener.incoming().for_each(drop));
+    let explain = |subject| desk.run(&["margin", "explain", subject, "--endpoint", &endpoint]);
+    explain(payee).fails(4, &[&endpoint]);
+    let mistyped = format!(" {}", payee.replace("ulu97", "ulu79"));
+    explain(&mistyped).fails(3, &["this payee is mistyped"]);
+    explain("quorate1").fails(3, &["cannot read quorate1"]);
+}
+
+#[test]
 fn the_documented_plan_is_what_is_printed() {
     let desk = Desk::new();
     let plan = [

@@ -87,7 +87,7 @@ where
             }
             // Another listener may grant anything, and gives no validator's reason.
             (None, _, None) if !was_heard => return Err(End::Refused(status)),
-            // One that has been away may be back by state sync, and fetches the certificates below that afterwards.
+            // Final only of one that has not been away: after a state sync it still fetches the older certificates.
             (Some(ErrorReason::CursorPruned), _, None) => return Err(End::Refused(status)),
             (.., Some(since)) if Instant::now() >= since + AWAY => {
                 return Err(End::Refused(status));
