@@ -18,7 +18,7 @@ fn run(arguments: &[&str]) -> Output {
 }
 
 #[test]
-fn a_market_goes_through_its_prices_and_is_the_same_as_its_copy() {
+fn a_market_begins_at_the_time_of_its_chain_and_is_the_same_as_its_copy() {
     let directory = tempfile::tempdir().unwrap();
     let log = directory.path().join("market.log");
     let log = log.to_str().unwrap();
@@ -31,9 +31,11 @@ fn a_market_goes_through_its_prices_and_is_the_same_as_its_copy() {
 
     let replayed = run(&["settle", "replay", log, "--json"]);
     let market: Value = serde_json::from_slice(&replayed.stdout).unwrap();
-    // A market that takes itself to have begun at time 0 is over at once, and has its last price only.
-    let price = |which: &str| market["price"][which].as_str().unwrap();
-    assert_ne!(price("first"), price("last"), "{market}");
+    // A market that takes itself to have begun at time 0 is over at once, and lists nothing that expires: only the perpetual. Prices
+    // would not tell, for on a busy machine they come too late and are refused.
+    let mut kinds = market["kinds"].as_array().unwrap().iter();
+    let listed = kinds.find(|kind| kind["kind"] == "list").unwrap();
+    assert!(listed["applied"].as_u64().unwrap() > 1, "{market}");
 }
 
 #[test]
