@@ -21,7 +21,7 @@ use quorate_rpc::submit::v1::GetOutcomeRequest;
 use quorate_rpc::submit::v1::get_outcome_response::Status as Known;
 use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 use quorate_rpc::types::v1::{Certificate, TransactionOutcome};
-use quorate_rpc::{ErrorReason, OUTCOME_BYTES_MAX, reason_of, rejection_of};
+use quorate_rpc::{ErrorReason, OUTCOME_BYTES_MAX, reason_of, rejection_of, retry_after_of};
 use quorate_types::{AccountId, Height, RandomRound, RejectCode, TransactionId};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
@@ -234,7 +234,7 @@ impl Client {
                 "; nothing is certified there yet, try again later"
             }
             (Some(ErrorReason::HeightPruned | ErrorReason::CursorPruned), _) => {
-                "; ask for a newer height, or a validator that keeps more"
+                of_missing_height(status)
             }
             (Some(ErrorReason::RandomRoundNotReached), _) => {
                 "; it is not due yet, or the chain is late: try again later"
@@ -285,6 +285,14 @@ impl Client {
     pub fn incomplete(&self, what: &'static str) -> Failure {
         let error = anyhow!("{} left the {what} out of its answer", self.endpoint);
         Failure::new(Kind::Endpoint, error)
+    }
+}
+
+/// What to do about a height that a validator does not have.
+fn of_missing_height(status: &Status) -> &'static str {
+    match retry_after_of(status) {
+        Some(_) => "; try again later, or ask another validator",
+        None => "; ask for a newer height, or a validator that keeps more",
     }
 }
 
@@ -348,6 +356,14 @@ pub fn array<const N: usize>(bytes: &[u8], what: &str) -> anyhow::Result<[u8; N]
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_what_is_not_fetched_yet_is_worth_another_try() {
+        let pruned = || quorate_rpc::Fault::height_pruned(Height(7));
+        let coming = pruned().not_fetched_yet(Height(7), Duration::from_secs(1));
+        assert!(of_missing_height(&coming.into()).contains("try again"));
+        assert!(of_missing_height(&pruned().into()).contains("a newer height"));
+    }
 
     #[test]
     fn listeners_are_plain_or_behind_tls() {

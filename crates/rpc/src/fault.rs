@@ -186,6 +186,16 @@ impl Fault {
             .with("lowest_available_height", lowest)
     }
 
+    /// Of [`Self::height_pruned`] or [`Self::cursor_pruned`]: what is missing will come.
+    #[must_use]
+    pub fn not_fetched_yet(mut self, lowest: Height, retry: Duration) -> Self {
+        let message = format!(
+            "this validator has joined by state sync, and has yet to fetch the certificates below height {lowest}"
+        );
+        self.0.message = message.into();
+        self.retry_after(retry)
+    }
+
     /// A subscriber has heights above the one where a lost shard went on.
     #[must_use]
     pub fn cursor_void(last: Height) -> Self {

@@ -436,10 +436,7 @@ impl<S: PeerSource> Cursor<S> {
         }
         let source = &self.source;
         let found = source.finality(self.height, SUBSCRIBE_HEIGHTS_MAX).await;
-        let mut found = found.map_err(|error| match error {
-            ViewError::Pruned { lowest } => Fault::cursor_pruned(lowest),
-            other => other.into(),
-        })?;
+        let mut found = found.map_err(ViewError::of_stream)?;
         found.truncate(SUBSCRIBE_HEIGHTS_MAX as usize);
         Ok(found)
     }

@@ -11,7 +11,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
 use super::drain::Drain;
-use super::source::{LedgerView, ViewError};
+use super::source::LedgerView;
 use super::stream::{Outlet, Subscription, subscribe};
 use super::token::resume_token;
 
@@ -44,8 +44,7 @@ impl<V: LedgerView> Follow<V> {
             head.mark_unchanged();
             let due = match self.view.certificates(self.next, BATCH).await {
                 Ok(due) => due,
-                Err(ViewError::Pruned { lowest }) => return Fault::cursor_pruned(lowest),
-                Err(error) => return error.into(),
+                Err(error) => return error.of_stream(),
             };
             if due.is_empty() {
                 match timeout(self.heartbeat, head.changed()).await {

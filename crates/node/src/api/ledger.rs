@@ -30,7 +30,7 @@ use super::finality::{FinalityStream, Follow};
 use super::proof::{certificate, prove};
 use super::randomness::{self, Asked};
 use super::serve::ApiOptions;
-use super::source::{Head, LedgerView, internal};
+use super::source::{Head, LedgerView, ViewError, internal};
 use super::token::{Page, Paged, page_size, resume_height};
 
 /// Most bytes of one request: hashes, numbers and tokens.
@@ -326,7 +326,7 @@ impl<V: LedgerView> LedgerService for LedgerApi<V> {
         let next = self.start(request.into_inner().start)?;
         let lowest = self.head().lowest;
         if next < lowest {
-            return Err(Fault::cursor_pruned(lowest).into());
+            return Err(ViewError::NotFetched { lowest }.of_stream().into());
         }
         let seat = self.subscriptions.clone().try_acquire_owned();
         let seat = seat.map_err(|_| Fault::too_many_streams(SUBSCRIPTIONS_MAX, RETRY_SUBSCRIBE))?;

@@ -85,6 +85,12 @@ pub enum ViewError {
         /// The lowest height that is.
         lowest: Height,
     },
+    /// State sync has passed over the certificate, which is still to be fetched from peers.
+    #[error("certificates below {lowest} are not fetched yet")]
+    NotFetched {
+        /// The lowest height whose certificate is here.
+        lowest: Height,
+    },
     /// The blocks of a round are no longer kept.
     #[error("blocks of rounds below {lowest} are no longer kept")]
     RoundPruned {
@@ -105,11 +111,27 @@ pub enum ViewError {
     Internal(#[source] Box<dyn Error + Send + Sync>),
 }
 
+impl ViewError {
+    /// What a subscriber is told, whose stream is at the height.
+    pub(super) fn of_stream(self) -> Fault {
+        match self {
+            Self::Pruned { lowest } => Fault::cursor_pruned(lowest),
+            Self::NotFetched { lowest } => {
+                Fault::cursor_pruned(lowest).not_fetched_yet(lowest, RETRY_NOT_READY)
+            }
+            other => other.into(),
+        }
+    }
+}
+
 impl From<ViewError> for Fault {
     fn from(error: ViewError) -> Self {
         match error {
             ViewError::NotReached { height, head } => Self::height_not_reached(height, head),
             ViewError::Pruned { lowest } => Self::height_pruned(lowest),
+            ViewError::NotFetched { lowest } => {
+                Self::height_pruned(lowest).not_fetched_yet(lowest, RETRY_NOT_READY)
+            }
             ViewError::RoundPruned { lowest } => Self::round_pruned(lowest),
             ViewError::NoLedger => Self::no_ledger(),
             ViewError::NotReady => Self::not_ready(RETRY_NOT_READY),
@@ -197,7 +219,7 @@ pub trait LedgerView: Send + Sync + 'static {
     ) -> impl Future<Output = Result<MerkleProof, ViewError>> + Send;
 
     /// Consecutive certificates from `from` on: at most `count`, fewer or none at the head.
-    /// [`ViewError::Pruned`] if `from` is no longer kept.
+    /// [`ViewError::NotFetched`] if `from` is not here.
     fn certificates(
         &self,
         from: Height,

@@ -105,7 +105,7 @@ fn certificates(shared: &Shared, from: Height, count: u32) -> Result<Vec<Certifi
 fn missing(shared: &Shared, height: Height) -> ViewError {
     let lowest = shared.archive.lowest();
     if height < lowest {
-        return ViewError::Pruned { lowest };
+        return ViewError::NotFetched { lowest };
     }
     NodeError::MissingHeight(height).into()
 }
@@ -211,7 +211,7 @@ impl LedgerView for Service {
             let found = shared.archive.prove(height.0, newest.0)?;
             // A path is made of lower heights too, down to the first.
             found.ok_or_else(|| match shared.archive.lowest() {
-                lowest if lowest > Height(1) => ViewError::Pruned { lowest },
+                lowest if lowest > Height(1) => ViewError::NotFetched { lowest },
                 _ => missing(shared, height),
             })
         })

@@ -116,10 +116,11 @@ pub enum ErrorReason {
     TransactionUnknown = 6,
     /// OUT_OF_RANGE: the height is above the head. Metadata `head`.
     HeightNotReached = 7,
-    /// OUT_OF_RANGE: the height is no longer kept. Metadata `lowest_available_height`.
+    /// OUT_OF_RANGE: the height is no longer kept. Metadata `lowest_available_height`. With `RetryInfo`, the validator has
+    /// joined by state sync and has yet to fetch that certificate: try again, or ask another one.
     HeightPruned = 8,
     /// OUT_OF_RANGE: a subscription asks for, or has fallen behind, what is no longer kept. Metadata
-    /// `lowest_available_height`.
+    /// `lowest_available_height`. `RetryInfo` means the same as with HEIGHT_PRUNED.
     CursorPruned = 9,
     /// RESOURCE_EXHAUSTED: too much waits already. `RetryInfo` says when to try again.
     PoolFull = 10,

@@ -11,7 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::{Instant, timeout_at};
 
 use super::super::drain::Drain;
-use super::super::source::{Facts, Head, ViewError};
+use super::super::source::{Facts, Head};
 use super::super::stream::{Outlet, Subscription, subscribe};
 use super::super::token::resume_token_within;
 use super::MarketView;
@@ -48,8 +48,7 @@ impl Follow {
             let (events, has_more) = if self.next <= certified {
                 let receipts = match self.view.receipts(self.next).await {
                     Ok(receipts) => receipts,
-                    Err(ViewError::Pruned { lowest }) => return Fault::cursor_pruned(lowest),
-                    Err(error) => return error.into(),
+                    Err(error) => return error.of_stream(),
                 };
                 self.take_due(&receipts)
             } else {
@@ -124,6 +123,7 @@ mod tests {
     use super::super::super::source::AccountView;
     use super::super::super::token::resume_within;
     use super::*;
+    use crate::api::source::ViewError;
 
     /// Two heights: one with more events than three messages hold, over two receipts, and one with a single event.
     struct Busy;

@@ -66,7 +66,7 @@ pub trait PeerSource: Send + Sync + 'static {
     ) -> impl Future<Output = Result<Vec<(Round, Bytes)>, ViewError>> + Send;
 
     /// Heights >= `from`, consecutive and at most `count`: the certificate of each certified one, the own share of each
-    /// above. [`ViewError::Pruned`] if the certificate of `from` is no longer kept.
+    /// above. [`ViewError::NotFetched`] if the certificate of `from` is not here.
     fn finality(
         &self,
         from: Height,

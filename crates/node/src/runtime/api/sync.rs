@@ -112,7 +112,7 @@ impl SyncSource for Service {
             return Err(ViewError::NotReached { height: to, head });
         }
         if to < lowest {
-            return Err(ViewError::Pruned { lowest });
+            return Err(ViewError::NotFetched { lowest });
         }
         self.keep(to).await?;
         let from = to.0.saturating_sub(u64::from(count) - 1).max(lowest.0);

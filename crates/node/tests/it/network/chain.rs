@@ -151,7 +151,7 @@ impl LedgerView for Chain {
     async fn certificates(&self, from: Height, count: u32) -> Result<Vec<Certificate>, ViewError> {
         let head = *self.head.borrow();
         if from < head.lowest {
-            return Err(ViewError::Pruned {
+            return Err(ViewError::NotFetched {
                 lowest: head.lowest,
             });
         }

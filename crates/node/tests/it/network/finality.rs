@@ -8,7 +8,7 @@ use quorate_rpc::ledger::v1::ledger_service_client::LedgerServiceClient;
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::ledger::v1::subscribe_finality_response::Event;
 use quorate_rpc::ledger::v1::{SubscribeFinalityRequest, SubscribeFinalityResponse};
-use quorate_rpc::{ErrorReason, metadata_of, reason_of};
+use quorate_rpc::{ErrorReason, metadata_of, reason_of, retry_after_of};
 use tonic::{Code, Status, Streaming};
 
 use super::chain::{Chain, HEIGHTS, connect, serve};
@@ -159,6 +159,7 @@ async fn bad_starts_have_reasons() {
                 metadata_of(&status, "lowest_available_height").as_deref(),
                 Some("4")
             );
+            assert!(retry_after_of(&status).is_some(), "{status}");
         }
     }
 }

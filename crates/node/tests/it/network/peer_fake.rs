@@ -131,7 +131,7 @@ impl PeerSource for Fake {
     async fn finality(&self, from: Height, count: u32) -> Result<Vec<FinalityItem>, ViewError> {
         let state = self.state.lock().unwrap();
         if from.0 < state.lowest {
-            return Err(ViewError::Pruned {
+            return Err(ViewError::NotFetched {
                 lowest: Height(state.lowest),
             });
         }

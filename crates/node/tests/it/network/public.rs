@@ -316,6 +316,11 @@ async fn reads_and_their_faults() {
         .unwrap_err();
     expect(&status, Code::OutOfRange, ErrorReason::HeightPruned);
     assert_eq!(
+        retry_after_of(&status),
+        None,
+        "a state that is pruned never comes back"
+    );
+    assert_eq!(
         metadata_of(&status, "lowest_available_height").as_deref(),
         Some("2")
     );

@@ -5,7 +5,7 @@ use quorate_node::net::{PeerTls, peer_channel};
 use quorate_node::{Node, NodeError, StartOptions};
 use quorate_rpc::peer::v1::GetCertificatesRequest;
 use quorate_rpc::peer::v1::sync_service_client::SyncServiceClient;
-use quorate_rpc::{ErrorReason, reason_of};
+use quorate_rpc::{ErrorReason, reason_of, retry_after_of};
 use quorate_store::disk::MemoryDisk;
 use quorate_store::tables::{Batch, Table};
 use quorate_types::{Decode, Encode, Height, SignedTransaction, ValidatorIndex};
@@ -179,6 +179,13 @@ async fn a_height_whose_path_is_not_fetched_yet_is_lacking_and_no_fault() {
     assert!(seat.serves(LOWEST).await);
     let lacking = seat.proved(&committee.genesis, LOWEST).await.unwrap_err();
     assert_eq!(reason_of(&lacking), Some(ErrorReason::HeightPruned));
+    assert!(retry_after_of(&lacking).is_some(), "{lacking}");
+    let lacking = seat.proved(&committee.genesis, LOWEST - 1).await;
+    let told = lacking.unwrap_err().message().to_owned();
+    assert!(
+        told.ends_with("yet to fetch the certificates below height 100"),
+        "{told}"
+    );
     seat.proved(&committee.genesis, 2 * LOWEST).await.unwrap();
     stop_all(vec![seat]).await;
 }
