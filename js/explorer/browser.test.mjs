@@ -108,7 +108,7 @@ test("new heights are verified as they come", async () => {
 
 test("accounts, transactions and heights are found and verified", async () => {
   const key = join(net, "accounts/1.json");
-  const { account } = await quorate("keys", "show", key);
+  const { account, payee } = await quorate("keys", "show", key);
   const from = ["--from-key", join(net, "accounts/0.json"), "--passphrase-file", join(net, "passphrase"), "--lane", "1"];
   const { transaction } = await quorate("tx", "transfer", ...from, "--to", account, "--amount", "1234567");
 
@@ -121,6 +121,12 @@ test("accounts, transactions and heights are found and verified", async () => {
   await page.locator("#answer h2", { hasText: "An account" }).waitFor();
   assert.equal(await page.locator("#answer .verdict").textContent(), "verified");
   await shot("account");
+  await page.fill("#query", payee.slice(0, -1) + (payee.endsWith("q") ? "p" : "q"));
+  await page.click("#search button");
+  await page.locator("#answer", { hasText: "this payee is mistyped" }).waitFor();
+  const owned = await find(payee);
+  assert.equal(owned.verdict, "verified", owned.text);
+  assert(owned.text.includes(account), owned.text);
   const old = await find("1");
   assert.equal(old.verdict, "verified", old.text);
   assert.match(old.text, /Height 1 is final/);
@@ -289,7 +295,7 @@ test("an answer stands under no later question", async () => {
   assert.equal(await page.locator("#answer").innerText(), text);
   await page.fill("#query", "100%");
   await page.click("#search button");
-  assert.match(await page.locator("#answer p").textContent(), /^Neither a height nor an id/);
+  assert.match(await page.locator("#answer p").textContent(), /^Neither a height, a payee nor an id/);
 });
 
 test("receipts say what they leave open", async () => {

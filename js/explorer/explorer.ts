@@ -3,6 +3,7 @@
 import {
   FetchError, fetchProof, LightClient, type MarketEvent, type Pin, type Proved, ProofError, type Subject,
 } from "quorate-light";
+import { readPayee } from "quorate-light/payee";
 
 /** `network.json`, which stands beside the page. */
 interface Network {
@@ -186,7 +187,10 @@ class Explorer {
   /** What is said on the way and not proved goes into `notes`. */
   async #find(text: string, notes: Content[]): Promise<Verdict> {
     if (/^\d{1,20}$/.test(text)) return this.ask({ finality: BigInt(text) });
-    if (!/^[0-9a-f]{64}$/.test(text)) throw new Error("Neither a height nor an id: ids have 64 hexadecimal digits.");
+    if (text.startsWith("quorate")) return this.ask({ account: readPayee(text).account });
+    if (!/^[0-9a-f]{64}$/.test(text)) {
+      throw new Error("Neither a height, a payee nor an id: payees begin with quorate1, ids have 64 hexadecimal digits.");
+    }
     try {
       return await this.ask({ receipt: text });
     } catch (error) {

@@ -3,6 +3,7 @@ import { blake3 } from "@noble/hashes/blake3.js";
 import { scryptAsync } from "@noble/hashes/scrypt.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { equal, hex, integer, join, unhex } from "./bytes.js";
+import { payeeText } from "./checksum.js";
 import { accountId, tag } from "./trees.js";
 
 /** Permission for a venue to trade for an account. Ids are 64 hexadecimal digits. */
@@ -54,6 +55,8 @@ export class Signer {
   readonly owner: string;
   /** The account, in hexadecimal. */
   readonly account: string;
+  /** The account with a checksum, for whoever pays to it. */
+  readonly payee: string;
 
   /** The key of 32 secret bytes, and the account with this number among the owner's. */
   constructor(seed: Uint8Array, sub = 0) {
@@ -62,6 +65,7 @@ export class Signer {
     const owner = ed25519.getPublicKey(seed);
     this.owner = hex(owner);
     this.account = hex(accountId(owner, sub));
+    this.payee = payeeText(owner, sub);
   }
 
   /** Opens a key store that `quorate keys new` wrote: its text. */

@@ -27,8 +27,9 @@ from .claim import (
     Rejected,
 )
 from .client import LightClient
-from .error import ErrorCode, ProofError
+from .error import ErrorCode, PayeeError, PayeeErrorCode, ProofError
 from .fetch import FetchError, fetch_proof
+from .payee import Payee, read_payee
 
 __all__ = [
     "Account",
@@ -45,10 +46,14 @@ __all__ = [
     "MarketEvent",
     "NoAccount",
     "Outcome",
+    "Payee",
+    "PayeeError",
+    "PayeeErrorCode",
     "Place",
     "ProofError",
     "Proved",
     "Receipt",
     "Rejected",
     "fetch_proof",
+    "read_payee",
 ]

@@ -1,4 +1,4 @@
-"""Why a file proves nothing."""
+"""Why a file proves nothing, and why a text is no payee."""
 
 from __future__ import annotations
 
@@ -42,6 +42,31 @@ class ProofError(Exception):
     """Stays the same whatever the message says."""
 
     def __init__(self, code: ErrorCode, message: str) -> None:
+        super().__init__(code, message)
+        self.code = code
+
+    def __str__(self) -> str:
+        return str(self.args[1])
+
+
+PayeeErrorCode = Literal["no-payee", "length", "case", "checksum", "content"]
+"""Why a text is no payee. Other languages use the same names.
+
+- ``no-payee``: it does not begin like one
+- ``length``: characters are missing, or too many
+- ``case``: it has both small and capital letters
+- ``checksum``: a character is wrong
+- ``content``: the checksum is right, and what it covers is not
+"""
+
+
+class PayeeError(ValueError):
+    """Raised for a text that is no payee. Its message is for whoever has typed that."""
+
+    code: PayeeErrorCode
+    """Stays the same whatever the message says."""
+
+    def __init__(self, code: PayeeErrorCode, message: str) -> None:
         super().__init__(code, message)
         self.code = code
 

@@ -76,6 +76,8 @@ class Signer:
     owner: str
     """The public key."""
     account: str
+    payee: str
+    """The account with a checksum, for whoever pays to it."""
 
     def __init__(self, seed: bytes, sub: int = 0) -> None:
         """The key of 32 secret bytes, and the account with the number `sub` among the owner's."""
@@ -87,6 +89,7 @@ class Signer:
         self._secret = secret
         self.owner = secret.owner()
         self.account = secret.account(sub)
+        self.payee = secret.payee(sub)
 
     @classmethod
     def open(cls, keystore: str, passphrase: str, sub: int = 0) -> Signer:

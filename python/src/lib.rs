@@ -1,9 +1,11 @@
-//! The extension module below the Python package `quorate_light`: keys that are parsed once, files verified under them, and secret
-//! keys that sign orders.
+//! The extension module below the Python package `quorate_light`: keys that are parsed once, files verified under them, payees, and
+//! secret keys that sign orders.
 //!
 //! What users see is written in Python, beside this. `docs/proof-formats.md` has the format of the files.
 
 mod beacon;
+mod error;
+mod payee;
 mod proved;
 mod secret;
 
@@ -13,6 +15,7 @@ use quorate_light::{LightError, TrustedBeacon, TrustedKey};
 use quorate_types::{ChainId, Epoch, ShardId, ThresholdKey};
 
 use beacon::BeaconKey;
+use error::raised;
 
 /// A pinned key.
 #[pyclass(frozen, module = "quorate_light._native")]
@@ -79,19 +82,15 @@ fn parsed<T>(value: Option<T>, name: &str, length: usize) -> PyResult<T> {
 
 /// The package's `ProofError`.
 fn refused(py: Python<'_>, error: &LightError) -> PyErr {
-    let class = py
-        .import("quorate_light.error")
-        .and_then(|module| module.getattr("ProofError"));
-    match class.and_then(|class| class.call1((error.code(), error.to_string()))) {
-        Ok(error) => PyErr::from_value(error),
-        Err(broken) => broken,
-    }
+    raised(py, "ProofError", error.code(), error)
 }
 
 #[pymodule]
 mod _native {
     #[pymodule_export]
     use super::Key;
+    #[pymodule_export]
+    use super::payee::read_payee;
     #[pymodule_export]
     use super::secret::Secret;
 }

@@ -6,6 +6,7 @@ use ctr::cipher::{KeyIvInit, StreamCipher};
 use ed25519_zebra::SigningKey;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
+use quorate_light::Payee;
 use quorate_types::{AccountId, Blake3, DomainTag, IdentityKey};
 use zeroize::{Zeroize, Zeroizing};
 
@@ -45,6 +46,11 @@ impl Secret {
 
     fn account(&self, sub: u32) -> String {
         AccountId::derive(&self.public(), sub).to_hex()
+    }
+
+    fn payee(&self, sub: u32) -> String {
+        let owner = self.public();
+        Payee { owner, sub }.to_string()
     }
 
     fn sign_order<'py>(&self, py: Python<'py>, content: &[u8]) -> Signed<'py> {

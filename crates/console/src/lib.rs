@@ -3,8 +3,7 @@
 //! * Calls to validators, and proofs of what they answer: [`client`], [`tls`], [`trust`], [`chain_key`], [`pin`], [`bundle`], [`transaction`], and for whole networks [`atomic`], [`beacon`],
 //!   [`losses`], [`shards`], [`supply`], [`audit`].
 //! * What operators do with their keys: [`keys`], [`ceremony`], [`register`], [`epoch`], [`change`], [`convicted`], [`genesis`].
-//! * What people and programs get to see: [`output`], [`notes`], [`failure`] with its exit codes, [`shell`], [`svg`], [`decimal`], [`time`]; and what they say: [`parse`],
-//!   [`payee`], [`owner`].
+//! * What people and programs get to see: [`output`], [`notes`], [`failure`] with its exit codes, [`shell`], [`svg`], [`decimal`], [`time`]; and what they say: [`parse`].
 //!
 //! Everything that a validator says is verified by `quorate-light` before it counts as true.
 #![forbid(unsafe_code)]
@@ -30,9 +29,7 @@ pub mod keys;
 pub mod losses;
 pub mod notes;
 pub mod output;
-pub mod owner;
 pub mod parse;
-pub mod payee;
 pub mod pin;
 pub mod register;
 pub mod shards;

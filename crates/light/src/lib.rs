@@ -13,6 +13,8 @@
 //! older headers by hash chain, receipts and the absence or presence of state by hash path. A bundle proves whatever old height it
 //! is about by a path in the newest header's history.
 //!
+//! The feature `payee` adds `Payee`: an account as its owner hands it out, under a checksum.
+//!
 //! It does not fetch anything, keeps no state and reads no clock, so it cannot say whether a verified header is the
 //! newest. Nor can it tell a committee from earlier ones that had the same key: fewer than q members of each must have kept
 //! their shares of it. Clients that keep epoch records follow them with [`VerifiedRecord::verify_next`].
@@ -55,6 +57,10 @@ mod error;
 mod head;
 mod header;
 mod key;
+#[cfg(feature = "payee")]
+mod owner;
+#[cfg(feature = "payee")]
+mod payee;
 
 pub use beacon::{TrustedBeacon, VerifiedRecord};
 pub use bls::{GroupKey, SIGNATURE_DST, verify_message};
@@ -63,3 +69,7 @@ pub use error::{Input, LightError, PointError};
 pub use head::VerifiedHead;
 pub use header::VerifiedHeader;
 pub use key::TrustedKey;
+#[cfg(feature = "payee")]
+pub use owner::can_be_owned;
+#[cfg(feature = "payee")]
+pub use payee::{Payee, PayeeError};

@@ -8,13 +8,13 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use quorate_console::failure::Failure;
-use quorate_console::payee::Payee;
 use quorate_crypto::IdentitySecret;
 use quorate_dkg::VerifiedTranscript;
 use quorate_files::config::{Config, Listen, Log, PacingConfig, Peer, ShardEndpoints};
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, Passphrase, ScryptCost};
 use quorate_files::{Audience, Existing, write_file};
+use quorate_light::Payee;
 use quorate_load::{Domain, Payer, Transfers};
 use quorate_node::random;
 use quorate_node::time::unix_millis;

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_types::{AssetId, IdentityKey, Rounds, RulesNumber};
+use quorate_types::{AssetId, Rounds, RulesNumber};
 
-use super::parse::{allocation, asset, atoms, rounds};
+use super::parse::{FirstBalance, allocation, asset, atoms, rounds};
 
 #[derive(Debug, Args)]
 #[group(requires = "name")]
@@ -32,7 +32,7 @@ pub(crate) struct ChainArgs {
     /// A first balance, as `OWNER:ASSET:ATOMS`. The owner is the `payee` of its first account, as `quorate keys show` prints it, or its
     /// `public key`, which has no checksum.
     #[arg(long = "allocation", value_name = "OWNER:ASSET:ATOMS", value_parser = allocation)]
-    pub(crate) allocations: Vec<(IdentityKey, AssetId, u128)>,
+    pub(crate) allocations: Vec<FirstBalance>,
     /// What a transfer costs, in atoms of the fee asset.
     #[arg(long, default_value_t = 0, value_parser = atoms)]
     pub(crate) transfer_fee: u128,

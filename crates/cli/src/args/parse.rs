@@ -2,11 +2,11 @@
 
 use quorate_console::client::listener;
 use quorate_console::decimal;
-use quorate_console::owner::{NOBODYS, can_be_owned};
 pub(crate) use quorate_console::parse::account_id;
+use quorate_console::parse::{NOBODYS, payee_if_meant};
 pub(super) use quorate_console::parse::{hexadecimal, threshold_key};
-use quorate_console::payee::Payee;
 use quorate_files::address::{AddressError, check_reachable};
+use quorate_light::{Payee, can_be_owned};
 use quorate_types::{
     AssetId, Height, IdentityKey, Predecessor, RandomRound, Rounds, RulesNumber, ShardId,
     TransactionId,
@@ -36,7 +36,7 @@ pub(super) fn identity_key(text: &str) -> Result<IdentityKey, String> {
 
 /// An owner's key by itself, or in a payee: then with the number of one account.
 pub(super) fn key_or_payee(text: &str) -> Result<(IdentityKey, Option<u32>), String> {
-    match Payee::if_meant(text)? {
+    match payee_if_meant(text)? {
         Some(Payee { owner, sub }) => Ok((owner, Some(sub))),
         None => (identity_key(text).map(|key| (key, None)))
             .map_err(|error| format!("{error}. The `payee` that `quorate keys show` prints is safer, for it has a checksum")),
@@ -140,7 +140,17 @@ pub(super) fn rounds(text: &str) -> Result<Rounds, String> {
     })
 }
 
-pub(super) fn allocation(text: &str) -> Result<(IdentityKey, AssetId, u128), String> {
+/// What `--allocation` says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct FirstBalance {
+    pub(crate) owner: IdentityKey,
+    /// Whether the owner was named by its key alone, without a checksum.
+    pub(crate) is_unchecked: bool,
+    pub(crate) asset: AssetId,
+    pub(crate) amount: u128,
+}
+
+pub(super) fn allocation(text: &str) -> Result<FirstBalance, String> {
     let parts: Vec<&str> = text.split(':').collect();
     let [owner, asset, amount] = parts[..] else {
         return Err(
@@ -150,7 +160,12 @@ pub(super) fn allocation(text: &str) -> Result<(IdentityKey, AssetId, u128), Str
     };
     let asset = asset_id(asset).map_err(|_| "the asset is a number, as in --asset")?;
     match key_or_payee(owner)? {
-        (owner, None | Some(0)) => Ok((owner, asset, atoms(amount)?)),
+        (owner, sub @ (None | Some(0))) => Ok(FirstBalance {
+            owner,
+            is_unchecked: sub.is_none(),
+            asset,
+            amount: atoms(amount)?,
+        }),
         (_, Some(sub)) => Err(format!(
             "first balances go to an owner's first account, and this is the payee of sub-account {sub}"
         )),
@@ -167,7 +182,12 @@ mod tests {
 
     #[test]
     fn a_first_balance_needs_an_owner_who_can_have_it() {
-        let (owner, asset, amount) = allocation(&format!("{KEY}:7:1000")).unwrap();
+        let FirstBalance {
+            owner,
+            asset,
+            amount,
+            ..
+        } = allocation(&format!("{KEY}:7:1000")).unwrap();
         assert_eq!(
             (owner.to_hex().as_str(), asset, amount),
             (KEY, AssetId(7), 1000)
@@ -206,7 +226,13 @@ mod tests {
         assert_eq!(account_id(&seventh), Ok(AccountId::derive(&key, 7)));
         assert_eq!(owner(&seventh), Ok((key, 7)));
         let balance = |owner: &str| allocation(&format!("{owner}:3:5"));
-        assert_eq!(balance(&first), Ok((key, AssetId(3), 5)));
+        let checked = FirstBalance {
+            owner: key,
+            is_unchecked: false,
+            asset: AssetId(3),
+            amount: 5,
+        };
+        assert_eq!(balance(&first), Ok(checked));
         let mistyped = first.replace("quorate1", "quoratel");
         for (refused, reason) in [
             (balance(&seventh).err(), "sub-account 7"),

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 use quorate_console::client::listener;
-use quorate_console::payee::Payee;
+use quorate_light::Payee;
 use quorate_types::{AccountId, AssetId, Predecessor, ShardId, TransactionId};
 
 use super::keys::PassphraseArgs;

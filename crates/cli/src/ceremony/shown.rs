@@ -4,8 +4,8 @@ use std::path::Path;
 
 use quorate_console::ceremony::fingerprint::fingerprint;
 use quorate_console::output;
-use quorate_console::payee::Payee;
 use quorate_dkg::{Ceremony, ChainPlan, Definition, Enrolment, Purpose};
+use quorate_light::Payee;
 use serde::Serialize;
 
 use crate::commands::genesis::{

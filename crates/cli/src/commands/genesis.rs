@@ -10,7 +10,7 @@ use anyhow::{Context, anyhow, ensure};
 use quorate_console::ceremony::transcript::read_verified;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::genesis::{agreed, bound};
-use quorate_console::owner::{NOBODYS, can_be_owned};
+use quorate_console::parse::NOBODYS;
 use quorate_console::pin::Pin;
 use quorate_console::time::date_of;
 use quorate_console::{output, tell};
@@ -18,6 +18,7 @@ use quorate_crypto::{GroupKey, KeysError, ThresholdPublic};
 use quorate_dkg::{ChainPlan, VerifiedTranscript};
 use quorate_files::genesis_file;
 use quorate_files::read_text;
+use quorate_light::can_be_owned;
 use quorate_node::time::unix_millis;
 use quorate_settlement::Market;
 use quorate_types::{
@@ -338,6 +339,7 @@ pub(crate) fn plan(args: &ChainArgs) -> anyhow::Result<ChainPlan> {
     if let Some(rounds) = &args.rounds {
         require_timely(rounds, unix_millis())?;
     }
+    warn_of_unchecked(args);
     Ok(ChainPlan {
         rules: RulesNumber(args.rules),
         shard: ShardId(args.shard),
@@ -366,11 +368,11 @@ pub(crate) fn plan(args: &ChainArgs) -> anyhow::Result<ChainPlan> {
         allocations: args
             .allocations
             .iter()
-            .map(|(owner, asset, amount)| Allocation {
-                owner: *owner,
+            .map(|first| Allocation {
+                owner: first.owner,
                 sub: 0,
-                asset: *asset,
-                amount: *amount,
+                asset: first.asset,
+                amount: first.amount,
             })
             .collect(),
     })
@@ -390,6 +392,24 @@ pub(crate) fn require_sound(genesis: &Genesis) -> anyhow::Result<()> {
 pub(crate) fn warn_of_slips(genesis: &Genesis) {
     warn_of_fees(genesis);
     warn_of_unbacked(genesis);
+}
+
+/// Warns of owners without a checksum. Only the command line shows that: a genesis has keys alone.
+fn warn_of_unchecked(args: &ChainArgs) {
+    let unchecked = args.allocations.iter().filter(|first| first.is_unchecked);
+    let owners: BTreeSet<_> = unchecked.map(|first| first.owner).collect();
+    if owners.is_empty() {
+        return;
+    }
+    tell!(
+        "warning: --allocation has keys in place of payees. A key has no checksum, and the money of a wrong one is lost: have each owner compare the `account` that `quorate keys show` prints"
+    );
+    for owner in owners {
+        tell!(
+            "  key {owner} has the account {}",
+            AccountId::derive(&owner, 0)
+        );
+    }
 }
 
 /// Warns of first balances that a market's vault would pay out, if it listed their assets.

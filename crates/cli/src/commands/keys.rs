@@ -6,10 +6,10 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::payee::Payee;
 use quorate_console::{output, shell};
 use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::{KeyKind, Keystore, KeystoreError, PublicKey};
+use quorate_light::Payee;
 use quorate_node::random;
 use serde::Serialize;
 

@@ -14,13 +14,13 @@ use quorate_console::caught_up::{caught_up, warn_if_behind};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::output;
-use quorate_console::payee::Payee;
 use quorate_console::tell;
 use quorate_console::transaction::sign;
 use quorate_console::trust::{Trust, unverified};
 use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_crypto::IdentitySecret;
 use quorate_files::keystore::Keystore;
+use quorate_light::Payee;
 use quorate_rpc::types::v1::TransactionOutcome;
 use quorate_types::{
     AccountId, AssetId, Body, Epoch, Hash32, Height, IdentityKey, Outcome, Predecessor, RejectCode,

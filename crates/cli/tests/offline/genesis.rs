@@ -4,6 +4,8 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use quorate_files::config::Config;
+use quorate_light::Payee;
+use quorate_types::IdentityKey;
 use serde_json::{Value, json};
 
 use crate::margin::docs;
@@ -185,6 +187,27 @@ fn fees_in_an_asset_that_nobody_has_are_warned_of() {
         assert_eq!(made.code, Some(0), "{}", made.err);
         assert_eq!(made.err.contains("nobody could ever pay"), asset == 7);
     }
+}
+
+#[test]
+fn a_first_balance_for_a_key_without_a_checksum_is_warned_of() {
+    let desk = Desk::new();
+    write_group(&desk, &DEVNET);
+    let key = text(&DEVNET["allocations"][0]["owner"]);
+    let owner = IdentityKey::from_hex(key).unwrap();
+    let payee = Payee { owner, sub: 0 };
+    let [by_key, by_payee] = [key.to_string(), payee.to_string()].map(|owner| {
+        let file = format!("{owner}.json");
+        let mut new = arguments(&DEVNET, &file);
+        new.extend(["--asset", "0:6", "--allocation", &format!("{owner}:0:9")].map(str::to_owned));
+        let made = run(&desk, &new);
+        assert_eq!(made.code, Some(0), "{}", made.err);
+        (made.err, std::fs::read(desk.path(&file)).unwrap())
+    });
+    let line = format!("key {key} has the account {}", payee.account());
+    assert!(by_key.0.contains(&line), "{}", by_key.0);
+    assert!(!by_payee.0.contains("checksum"), "{}", by_payee.0);
+    assert_eq!(by_key.1, by_payee.1);
 }
 
 #[test]

@@ -1,5 +1,5 @@
-use quorate_console::payee::Payee;
 use quorate_crossing::AtomicStatus;
+use quorate_light::Payee;
 use quorate_types::{AccountId, ChainId, GenesisAsset, NetworkShard, ThresholdKey};
 
 use super::*;

@@ -1,7 +1,9 @@
 //! An account as people hand it to each other: its owner's key and its number under a checksum (ADR 0069).
 
-use std::fmt;
-use std::str::FromStr;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+use core::fmt;
+use core::str::FromStr;
 
 use bech32::primitives::decode::CheckedHrpstring;
 use bech32::{Bech32m, Hrp};
@@ -13,7 +15,18 @@ const PREFIX: Hrp = Hrp::parse_unchecked("quorate");
 /// Characters of every payee.
 const LENGTH: usize = 72;
 
-/// All that it takes to open an account, and to pay to it.
+/// All that it takes to open an account, and to pay to it: what `quorate keys show` prints as `payee`.
+///
+/// Write one only of a key whose secret you have: a key that somebody has typed would get a right checksum even if it is wrong.
+///
+/// ```
+/// use quorate_light::{Payee, PayeeError};
+///
+/// let text = "quorate16adfsqvzky9t042tlmfujeq88g8wzuhnm2nzxfd0qgdx3ac82ydpzqqqqq8ulu97";
+/// assert_eq!(text.parse::<Payee>()?.sub, 17);
+/// assert_eq!(text.replace("6a", "a6").parse::<Payee>(), Err(PayeeError::Checksum));
+/// # Ok::<(), PayeeError>(())
+/// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Payee {
     /// The key that owns the account.
@@ -30,7 +43,7 @@ pub enum PayeeError {
         "a payee is needed, which begins with `quorate1`: ask the account's owner for the `payee` that `quorate keys show` prints. \
          Keys and ids have no checksum, and a wrong one would lose the money"
     )]
-    Other,
+    NoPayee,
     /// It has so many characters.
     #[error("a payee has {LENGTH} characters, this has {0}: copy it again")]
     Length(usize),
@@ -47,19 +60,25 @@ pub enum PayeeError {
     Content,
 }
 
+impl PayeeError {
+    /// A name that stays the same whatever the message says. Other languages use the same names.
+    #[must_use]
+    pub const fn code(&self) -> &'static str {
+        match self {
+            Self::NoPayee => "no-payee",
+            Self::Length(_) => "length",
+            Self::Case => "case",
+            Self::Checksum => "checksum",
+            Self::Content => "content",
+        }
+    }
+}
+
 impl Payee {
     /// Its id.
+    #[must_use]
     pub fn account(&self) -> AccountId {
         AccountId::derive(&self.owner, self.sub)
-    }
-
-    /// The payee in a text, or `None` if that is not meant to be one.
-    pub fn if_meant(text: &str) -> Result<Option<Self>, String> {
-        match text.parse() {
-            Ok(payee) => Ok(Some(payee)),
-            Err(PayeeError::Other) => Ok(None),
-            Err(error) => Err(error.to_string()),
-        }
     }
 }
 
@@ -78,7 +97,7 @@ impl FromStr for Payee {
         let text = text.trim();
         let small = text.to_ascii_lowercase();
         if !small.starts_with(PREFIX.as_str()) {
-            return Err(PayeeError::Other);
+            return Err(PayeeError::NoPayee);
         }
         let length = text.chars().count();
         if length != LENGTH {
@@ -104,9 +123,13 @@ impl FromStr for Payee {
 
 #[cfg(test)]
 mod tests {
+    use alloc::string::String;
+
+    use serde_json::Value;
+
     use super::*;
 
-    /// The key of test 1 of RFC 8032 section 7.1. The texts with checksums are those of Python's package `bech32m`.
+    /// The key of test 1 of RFC 8032 section 7.1.
     const KEY: &str = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
     const SEVENTEENTH: &str =
         "quorate16adfsqvzky9t042tlmfujeq88g8wzuhnm2nzxfd0qgdx3ac82ydpzqqqqq8ulu97";
@@ -117,15 +140,8 @@ mod tests {
         let payee = Payee { owner, sub: 17 };
         assert_eq!(payee.to_string(), SEVENTEENTH);
         assert_eq!(SEVENTEENTH.parse(), Ok(payee));
-        assert_eq!(SEVENTEENTH.to_uppercase().parse(), Ok(payee));
-        assert_eq!(format!(" {SEVENTEENTH}\r\n").parse(), Ok(payee));
         let page = include_str!("../../../docs/payment-formats.md");
         assert!(page.contains(KEY) && page.contains(SEVENTEENTH));
-        let last = Payee {
-            owner,
-            sub: u32::MAX,
-        };
-        assert_eq!(last.to_string().parse(), Ok(last));
     }
 
     #[test]
@@ -153,25 +169,25 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_payee_is_told_why() {
-        let start = &SEVENTEENTH[..59];
-        for (text, reason) in [
-            (KEY.to_owned(), PayeeError::Other),
-            (String::new(), PayeeError::Other),
-            (SEVENTEENTH.replacen('q', "Q", 1), PayeeError::Case),
-            // A key without a number.
-            (format!("{start}qq267tj"), PayeeError::Length(66)),
-            // The checksum of Bech32, without the m.
-            (format!("{start}pzqqqqqjq0squ"), PayeeError::Checksum),
-            // A bit behind the last byte.
-            (format!("{start}pzqqqqp62tfcv"), PayeeError::Content),
-            // Zeros for a key.
-            (
-                format!("quorate1{}j90ux2", "q".repeat(58)),
-                PayeeError::Content,
-            ),
-        ] {
-            assert_eq!(text.parse::<Payee>(), Err(reason), "{text}");
+    fn the_vectors_are_read_and_refused_as_they_say() {
+        let vectors = include_str!("../../../docs/vectors/payees.json");
+        let vectors: Value = serde_json::from_str(vectors).unwrap();
+        let read = |vector: &Value| vector["text"].as_str().unwrap().parse::<Payee>();
+        for vector in vectors["payees"].as_array().unwrap() {
+            let payee = read(vector).unwrap();
+            assert_eq!(vector["payee"], payee.to_string(), "{vector}");
+            assert_eq!(vector["owner"], payee.owner.to_hex(), "{vector}");
+            assert_eq!(vector["sub"], payee.sub, "{vector}");
+            assert_eq!(vector["account"], payee.account().to_hex(), "{vector}");
         }
+        for vector in vectors["refused"].as_array().unwrap() {
+            assert_eq!(vector["code"], read(vector).unwrap_err().code(), "{vector}");
+        }
+    }
+
+    #[test]
+    fn a_wrong_length_is_told() {
+        let short = SEVENTEENTH[..66].parse::<Payee>();
+        assert_eq!(short, Err(PayeeError::Length(66)));
     }
 }

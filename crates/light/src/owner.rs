@@ -3,11 +3,9 @@
 use curve25519_dalek::edwards::CompressedEdwardsY;
 use quorate_types::IdentityKey;
 
-/// What is wrong with 64 digits that are no key.
-pub const NOBODYS: &str = "nobody can have this key: check its digits, and that it is the `public key` that `quorate keys show` prints, not the `account`";
-
 /// Whether a secret can have this key: it is a point of prime order then, in its one encoding. Of other strings of 32 bytes, such as
 /// account ids, one in sixteen looks like that.
+#[must_use]
 pub fn can_be_owned(key: &IdentityKey) -> bool {
     let encoded = CompressedEdwardsY(key.0);
     encoded.decompress().is_some_and(|point| {

@@ -1,0 +1,25 @@
+"""What every implementation must make of payees: docs/vectors/payees.json."""
+
+import json
+import unittest
+from pathlib import Path
+
+from quorate_light import Payee, PayeeError, read_payee
+from quorate_light.orders import Signer
+
+VECTORS = json.loads((Path(__file__).parents[2] / "docs/vectors/payees.json").read_text())
+
+
+class Payees(unittest.TestCase):
+    def test_payees(self) -> None:
+        for vector in VECTORS["payees"]:
+            with self.subTest(vector["what"]):
+                self.assertEqual(read_payee(vector["text"]), Payee(vector["owner"], vector["sub"], vector["account"]))
+                self.assertEqual(Signer(bytes.fromhex(VECTORS["seed"]), vector["sub"]).payee, vector["payee"])
+
+    def test_what_is_no_payee(self) -> None:
+        for vector in VECTORS["refused"]:
+            with self.subTest(vector["what"]):
+                with self.assertRaises(PayeeError) as refusal:
+                    read_payee(vector["text"])
+                self.assertEqual(refusal.exception.code, vector["code"])
