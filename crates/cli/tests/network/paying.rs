@@ -94,6 +94,13 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     let (code, told) = tx(&pay, &payer);
     assert_eq!(code, Some(10), "{told}");
     assert!(told.contains(&format!("{account} is open")), "{told}");
+    let (code, told) = tx(&["create-account"], &newcomer);
+    assert_eq!(code, Some(10), "{told}");
+    assert!(told.contains(&format!("{account} is open")), "{told}");
+    let unknown = ["transfer", "--to", payee, "--asset", "9", "--amount", "7"];
+    let (code, told) = tx(&unknown, &payer);
+    assert_eq!(code, Some(10), "{told}");
+    assert!(told.contains("this chain has no asset 9"), "{told}");
 
     // A payment is called off by one of nothing with its number.
     let with_number = |to: &str, amount: &str| {

@@ -106,7 +106,7 @@ pub enum KeystoreError {
     },
     /// Nothing says where the passphrase is.
     #[error(
-        "no passphrase: commands take `--passphrase-file FILE` or a file `passphrase` beside the key store, validators and venues `passphrase_file` in their configuration; the \
+        "no passphrase: commands take `--passphrase-file FILE` or, to open a key store, a file `passphrase` beside it; validators and venues `passphrase_file` in their configuration; the \
          environment variable {PASSPHRASE_FILE_VARIABLE} or the service credential `{PASSPHRASE_CREDENTIAL}` will do instead"
     )]
     NoPassphrase,

@@ -26,6 +26,23 @@ pub(super) async fn explain(
     signing: &SigningArgs,
 ) -> Failure {
     let (from, to) = match body {
+        Body::CreateAccount { owner, sub }
+            if is_rejected_with(&failure, RejectCode::AccountExists) =>
+        {
+            let id = AccountId::derive(owner, *sub);
+            let advice = "It can be paid as it is. Another account of this key takes another number: --sub N.";
+            let failure = failure.context(format!("the account {id} is open already"));
+            return failure.advise(advice.to_owned());
+        }
+        Body::Transfer { asset, .. }
+        | Body::Send { asset, .. }
+        | Body::OpenAccount { asset, .. }
+            if is_rejected_with(&failure, RejectCode::NoAsset) =>
+        {
+            return failure.context(format!(
+                "this chain has no asset {asset}: `quorate genesis show FILE` lists those for --asset"
+            ));
+        }
         Body::Transfer { from, to, .. } => (from, Some(*to)),
         Body::OpenAccount { .. } if is_rejected_with(&failure, RejectCode::BadEncoding) => {
             let advice = "The owner opens the account, and is then paid with --to:\n  quorate tx create-account --from-key KEYSTORE";
