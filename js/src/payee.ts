@@ -1,7 +1,7 @@
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { bech32m } from "@scure/base";
 import { hex, Reader } from "./bytes.js";
-import { payeeText, PREFIX } from "./checksum.js";
+import { PREFIX } from "./checksum.js";
 import { accountId } from "./trees.js";
 
 /** Characters of every payee. */
@@ -55,13 +55,14 @@ export function readPayee(payee: string): Payee {
   if (text !== small && /[a-z]/.test(text)) {
     throw new PayeeError("case", "this payee has both small and capital letters: write all of them small");
   }
-  const checked = /^[a-z0-9]*$/.test(small) && bech32m.decodeUnsafe(small);
+  const checked = bech32m.decodeUnsafe(small);
   if (!checked) throw new PayeeError("checksum", "this payee is mistyped, for its checksum is wrong: copy it again");
   const bytes = bech32m.fromWordsUnsafe(checked.words);
+  // A longer prefix leaves room for fewer.
   if (bytes?.length === 36) {
     const reader = new Reader(bytes);
     const [owner, sub] = [reader.hash(), reader.small(4)];
-    if (payeeText(owner, sub) === small && canBeOwned(owner)) return { owner: hex(owner), sub, account: hex(accountId(owner, sub)) };
+    if (canBeOwned(owner)) return { owner: hex(owner), sub, account: hex(accountId(owner, sub)) };
   }
   throw new PayeeError("content", "the program that made this payee is at fault: it is not a key that somebody can have, a number, and nothing else");
 }
