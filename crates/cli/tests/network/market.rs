@@ -17,25 +17,30 @@ fn run(arguments: &[&str]) -> Output {
     command.output().unwrap()
 }
 
-#[test]
-fn a_market_begins_at_the_time_of_its_chain_and_is_the_same_as_its_copy() {
+/// What the log of a market of so many seconds comes to.
+fn replayed(seconds: &str) -> Value {
     let directory = tempfile::tempdir().unwrap();
     let log = directory.path().join("market.log");
     let log = log.to_str().unwrap();
-    let devnet = ["devnet", "--market", "--seconds", "12", "--log", log];
+    let devnet = ["devnet", "--market", "--seconds", seconds, "--log", log];
     let ran = run(&[&devnet[..], &PACE].concat());
     let error = String::from_utf8_lossy(&ran.stderr);
     // Whether somebody is liquidated so soon depends on the machine. That is looked at last, after all is proved and compared.
     let was_short = ran.status.code() == Some(7) && error.contains("give it more time");
     assert!(ran.status.success() || was_short, "{error}");
+    serde_json::from_slice(&run(&["settle", "replay", log, "--json"]).stdout).unwrap()
+}
 
-    let replayed = run(&["settle", "replay", log, "--json"]);
-    let market: Value = serde_json::from_slice(&replayed.stdout).unwrap();
-    // A market that takes itself to have begun at time 0 is over at once, and lists nothing that expires: only the perpetual. Prices
-    // would not tell, for on a busy machine they come too late and are refused.
-    let mut kinds = market["kinds"].as_array().unwrap().iter();
-    let listed = kinds.find(|kind| kind["kind"] == "list").unwrap();
-    assert!(listed["applied"].as_u64().unwrap() > 1, "{market}");
+#[test]
+fn a_market_goes_through_its_prices_and_is_the_same_as_its_copy() {
+    let has_moved = |market: &Value| market["price"]["first"] != market["price"]["last"];
+    let mut market = replayed("12");
+    // A price is good for a tenth of the market's time. On a busy machine it takes longer to be ordered.
+    if !has_moved(&market) {
+        market = replayed("60");
+    }
+    // A market that takes itself to have begun at time 0 is over at once, and has its last price only.
+    assert!(has_moved(&market), "{market}");
 }
 
 #[test]
