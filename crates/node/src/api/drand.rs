@@ -102,7 +102,7 @@ impl Answer {
     fn failed(fault: Fault) -> Self {
         let status = Status::from(fault);
         Self {
-            status: http_status(status.code()),
+            status: http_status(&status),
             ..Self::new(json!({"error": status.message()}))
         }
     }

@@ -19,9 +19,9 @@ use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use bytes::Bytes;
-use quorate_rpc::Fault;
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
+use quorate_rpc::{Fault, retry_after_of};
 use tokio::time::timeout;
 use tonic::{Code, Status};
 
@@ -56,13 +56,13 @@ async fn answer<S: ProofSource>(State(source): State<Arc<S>>, uri: Uri) -> Respo
     let (status, kind, body) = match asked_for(asked, uri.query()) {
         None => {
             let problem = "ask for finality[/HEIGHT], account/ID[?height=HEIGHT], receipt/TRANSACTION or key/SHARD; \
-                           an id has 64 hexadecimal digits, without 0x\n";
+                           an id has 64 hexadecimal digits, without 0x, and is no payee: the packages' `readPayee` and `read_payee` give a payee's id\n";
             (StatusCode::BAD_REQUEST, TEXT, problem.into())
         }
         Some(request) => match in_time(source.proof(request)).await {
             Ok(file) => (StatusCode::OK, "application/octet-stream", file),
             Err(status) => (
-                http_status(status.code()),
+                http_status(&status),
                 TEXT,
                 format!("{}\n", status.message()).into(),
             ),
@@ -109,8 +109,9 @@ fn asked_for(path: &str, query: Option<&str>) -> Option<GetProofRequest> {
 }
 
 /// 404 for what is not there, or not kept any more; 503 for what may be there in a moment.
-pub(super) const fn http_status(code: Code) -> StatusCode {
-    match code {
+pub(super) fn http_status(status: &Status) -> StatusCode {
+    match status.code() {
+        Code::OutOfRange if retry_after_of(status).is_some() => StatusCode::SERVICE_UNAVAILABLE,
         Code::InvalidArgument => StatusCode::BAD_REQUEST,
         Code::NotFound | Code::OutOfRange | Code::FailedPrecondition | Code::Unimplemented => {
             StatusCode::NOT_FOUND
@@ -126,6 +127,15 @@ pub(super) const fn http_status(code: Code) -> StatusCode {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api::source::ViewError;
+
+    #[test]
+    fn a_height_that_is_not_fetched_yet_may_be_there_in_a_moment() {
+        let lowest = quorate_types::Height(7);
+        let answer = |error: ViewError| http_status(&Fault::from(error).into());
+        assert_eq!(answer(ViewError::Pruned { lowest }), 404);
+        assert_eq!(answer(ViewError::NotFetched { lowest }), 503);
+    }
 
     #[test]
     fn paths_ask_for_one_thing_each() {

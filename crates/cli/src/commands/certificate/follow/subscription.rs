@@ -11,7 +11,7 @@ use quorate_rpc::ledger::v1::SubscribeFinalityResponse;
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::ledger::v1::subscribe_finality_response::Event;
 use quorate_rpc::types::v1::Certificate;
-use quorate_rpc::{ErrorReason, metadata_of, reason_of};
+use quorate_rpc::{ErrorReason, metadata_of, reason_of, retry_after_of};
 use quorate_types::Height;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
@@ -87,8 +87,10 @@ where
             }
             // Another listener may grant anything, and gives no validator's reason.
             (None, _, None) if !was_heard => return Err(End::Refused(status)),
-            // Final only of one that has not been away: after a state sync it still fetches the older certificates.
-            (Some(ErrorReason::CursorPruned), _, None) => return Err(End::Refused(status)),
+            // After a state sync a validator still fetches the older certificates. An old program does not say so, but it has been away.
+            (Some(ErrorReason::CursorPruned), _, None) if retry_after_of(&status).is_none() => {
+                return Err(End::Refused(status));
+            }
             (.., Some(since)) if Instant::now() >= since + AWAY => {
                 return Err(End::Refused(status));
             }
@@ -228,6 +230,10 @@ mod tests {
         let late = followed([broken(), Err(lacks()), Ok(vec![Err(lacks())]), fetched]).await;
         late.end.unwrap();
         assert_eq!(late.taken, [1, 2, 3]);
+        let coming = Fault::cursor_pruned(Height(7)).not_fetched_yet(Height(7), AGAIN);
+        let unbroken = Ok(vec![height(1), Err(coming.into())]);
+        let told = followed([unbroken, Ok(vec![height(2), height(3)])]).await;
+        assert_eq!(told.taken, [1, 2, 3]);
 
         let lacking = (0..100).map(|_| Err(lacks()));
         let never = followed([broken()].into_iter().chain(lacking)).await;
