@@ -3,7 +3,7 @@
 mod beacon;
 mod market;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
@@ -62,6 +62,7 @@ struct Shown {
     execution: &'static str,
     group_key: String,
     assets: usize,
+    asset_decimals: BTreeMap<u32, u8>,
     /// What a transfer and a new account cost, in atoms of `fee_asset`.
     transfer_fee: String,
     account_fee: String,
@@ -521,6 +522,9 @@ fn show(file: PathBuf, genesis: &Genesis, json: bool) -> Result<(), Failure> {
         execution: execution(genesis.execution),
         group_key: genesis.group_key.to_hex(),
         assets: genesis.assets.len(),
+        asset_decimals: (genesis.assets.iter())
+            .map(|it| (it.id.0, it.decimals))
+            .collect(),
         transfer_fee: genesis.transfer_fee.to_string(),
         account_fee: genesis.account_fee.to_string(),
         fee_asset: genesis.fee_asset.0,
@@ -559,7 +563,7 @@ fn show(file: PathBuf, genesis: &Genesis, json: bool) -> Result<(), Failure> {
                 format!("{}, w = {}", shown.execution, shown.wave),
             ),
             ("group key", shown.group_key.clone()),
-            ("assets", shown.assets.to_string()),
+            ("assets", assets(&shown.asset_decimals)),
             (
                 "fees",
                 format!(
@@ -576,6 +580,15 @@ fn show(file: PathBuf, genesis: &Genesis, json: bool) -> Result<(), Failure> {
         text
     })?;
     Ok(())
+}
+
+fn assets(decimals: &BTreeMap<u32, u8>) -> String {
+    let each = decimals.iter();
+    let each = each.map(|(id, decimals)| format!("number {id} with {decimals} decimals"));
+    match decimals.is_empty() {
+        true => "none".into(),
+        false => each.collect::<Vec<_>>().join(", "),
+    }
 }
 
 /// First balances, a line for each, as far as people read.

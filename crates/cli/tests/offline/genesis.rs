@@ -37,6 +37,9 @@ fn a_devnet_is_laid_out_with_closed_secrets() {
         (&json!(4), &json!(3))
     );
     assert_eq!(shown["allocations"], 3);
+    assert_eq!(shown["asset_decimals"], json!({"0": 6}));
+    let told = desk.run(&["genesis", "show", "net/genesis.json"]).out;
+    assert!(told.contains("number 0 with 6 decimals"), "{told}");
     for index in 0..4 {
         let folder = desk.path("net").join(format!("validator-{index}"));
         for secret in ["identity.json", "key/share.json", "../passphrase"] {

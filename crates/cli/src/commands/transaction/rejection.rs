@@ -39,9 +39,9 @@ pub(super) async fn explain(
         | Body::OpenAccount { asset, .. }
             if is_rejected_with(&failure, RejectCode::NoAsset) =>
         {
-            return failure.context(format!(
-                "this chain has no asset {asset}: `quorate genesis show FILE` lists those for --asset"
-            ));
+            let advice = "`quorate genesis show FILE` has the numbers that --asset takes.";
+            let failure = failure.context(format!("this chain has no asset {asset}"));
+            return failure.advise(advice.to_owned());
         }
         Body::Transfer { from, to, .. } => (from, Some(*to)),
         Body::OpenAccount { .. } if is_rejected_with(&failure, RejectCode::BadEncoding) => {
