@@ -170,7 +170,6 @@ class Explorer {
   }
 
   async lookUp(query: string): Promise<void> {
-    const text = query.trim().toLowerCase();
     const answer = at("answer");
     answer.hidden = false;
     // A later question takes this away, and with it the place for a late answer.
@@ -178,16 +177,17 @@ class Explorer {
     answer.replaceChildren(place);
     const notes: Content[] = [];
     try {
-      place.replaceWith(...card(await this.#find(text, notes)), ...notes);
+      place.replaceWith(...card(await this.#find(query, notes)), ...notes);
     } catch (error) {
       place.replaceWith(make("p", "", messageOf(error)), ...notes);
     }
   }
 
   /** What is said on the way and not proved goes into `notes`. */
-  async #find(text: string, notes: Content[]): Promise<Verdict> {
+  async #find(query: string, notes: Content[]): Promise<Verdict> {
+    const text = query.trim().toLowerCase();
     if (/^\d{1,20}$/.test(text)) return this.ask({ finality: BigInt(text) });
-    if (text.startsWith("quorate")) return this.ask({ account: readPayee(text).account });
+    if (text.startsWith("quorate")) return this.ask({ account: readPayee(query).account });
     if (!/^[0-9a-f]{64}$/.test(text)) {
       throw new Error("Neither a height, a payee nor an id: payees begin with quorate1, ids have 64 hexadecimal digits.");
     }

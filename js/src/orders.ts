@@ -61,6 +61,8 @@ export class Signer {
   /** The key of 32 secret bytes, and the account with this number among the owner's. */
   constructor(seed: Uint8Array, sub = 0) {
     if (seed.length !== 32) throw new TypeError("a secret key has 32 bytes");
+    // An empty field of a form would pass for 0.
+    if (!Number.isInteger(sub) || sub < 0 || sub >= 2 ** 32) throw new RangeError("sub must be a whole number below 2^32");
     this.#seed = Uint8Array.from(seed);
     const owner = ed25519.getPublicKey(seed);
     this.owner = hex(owner);

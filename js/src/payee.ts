@@ -44,7 +44,8 @@ export class PayeeError extends Error {
 
 /** Reads what `quorate keys show` prints as `payee`. Blanks around it are left out. */
 export function readPayee(payee: string): Payee {
-  const text = payee.trim();
+  // Of Unicode's white space, `trim` leaves this one.
+  const text = payee.replaceAll("\x85", " ").trim();
   // Of ASCII alone: the Kelvin sign would become a k.
   const small = text.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
   if (!small.startsWith(PREFIX)) {

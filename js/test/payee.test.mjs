@@ -18,3 +18,7 @@ for (const { what, text, payee, owner, sub, account } of vectors.payees) {
 for (const { what, text, code } of vectors.refused) {
   test(`no payee: ${what}`, () => assert.throws(() => readPayee(text), (error) => error instanceof PayeeError && error.code === code));
 }
+
+test("what is no number of an account is refused", () => {
+  for (const sub of ["", "0x10", true, -1, 0.5, 2 ** 32]) assert.throws(() => new Signer(new Uint8Array(32), sub), /sub must be/);
+});

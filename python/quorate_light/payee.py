@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 from . import _native
@@ -24,4 +25,5 @@ def read_payee(text: str) -> Payee:
 
     :raises PayeeError: if it is none, or mistyped
     """
-    return Payee(*_native.read_payee(text))
+    # Half of a surrogate pair is a wrong character like any other, but has no UTF-8.
+    return Payee(*_native.read_payee(re.sub(r"[\ud800-\udfff]", "?", text)))

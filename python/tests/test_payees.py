@@ -23,3 +23,13 @@ class Payees(unittest.TestCase):
                 with self.assertRaises(PayeeError) as refusal:
                     read_payee(vector["text"])
                 self.assertEqual(refusal.exception.code, vector["code"])
+
+    def test_half_a_character(self) -> None:
+        with self.assertRaises(PayeeError) as refusal:
+            read_payee(VECTORS["payees"][0]["text"][:-1] + "\ud800")
+        self.assertEqual(refusal.exception.code, "checksum")
+
+    def test_what_is_no_number_of_an_account(self) -> None:
+        for sub in (-1, 2**32, True):
+            with self.subTest(sub), self.assertRaisesRegex(ValueError, "sub must be"):
+                Signer(bytes(32), sub)

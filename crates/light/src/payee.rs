@@ -93,8 +93,8 @@ impl FromStr for Payee {
     type Err = PayeeError;
 
     fn from_str(text: &str) -> Result<Self, PayeeError> {
-        // What is pasted brings blanks and ends of lines along.
-        let text = text.trim();
+        // What is pasted brings blanks and ends of lines along, and what is read from a file a byte order mark.
+        let text = text.trim_matches(|it: char| it.is_whitespace() || it == '\u{feff}');
         let small = text.to_ascii_lowercase();
         if !small.starts_with(PREFIX.as_str()) {
             return Err(PayeeError::NoPayee);
