@@ -127,15 +127,6 @@ pub(super) fn http_status(status: &Status) -> StatusCode {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::source::ViewError;
-
-    #[test]
-    fn a_height_that_is_not_fetched_yet_may_be_there_in_a_moment() {
-        let lowest = quorate_types::Height(7);
-        let answer = |error: ViewError| http_status(&Fault::from(error).into());
-        assert_eq!(answer(ViewError::Pruned { lowest }), 404);
-        assert_eq!(answer(ViewError::NotFetched { lowest }), 503);
-    }
 
     #[test]
     fn paths_ask_for_one_thing_each() {

@@ -89,7 +89,15 @@ async fn browsers_get_files_and_reasons() {
         assert!(is_claimed(&bundle.claim), "{path}: {:?}", bundle.claim);
     }
 
-    let cases: [(&str, String, u16, &str); 11] = [
+    // As after a state sync.
+    chain.advance(HEIGHTS, HEIGHTS, 4);
+    let pruned = format!("/proof/account/{}?height=1", account().id().to_hex());
+    let payee =
+        "/proof/account/quorate16adfsqvzky9t042tlmfujeq88g8wzuhnm2nzxfd0qgdx3ac82ydpzqqqqq8ulu97";
+    let cases: [(&str, String, u16, &str); 14] = [
+        ("GET", "/proof/finality/3".into(), 503, "yet to fetch"),
+        ("GET", pruned, 404, "still kept"),
+        ("GET", payee.into(), 400, "is no payee"),
         ("GET", "/proof/finality/99".into(), 404, "above the head"),
         ("GET", "/proof/finality/0".into(), 400, "genesis"),
         ("GET", "/proof/finality/x".into(), 400, "ask for finality"),
