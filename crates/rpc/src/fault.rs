@@ -189,9 +189,8 @@ impl Fault {
     /// Of [`Self::height_pruned`] or [`Self::cursor_pruned`]: what is missing will come.
     #[must_use]
     pub fn not_fetched_yet(mut self, lowest: Height, retry: Duration) -> Self {
-        let message = format!(
-            "this validator has joined by state sync, and has yet to fetch the certificates below height {lowest}"
-        );
+        let message =
+            format!("this validator has yet to fetch the certificates below height {lowest}");
         self.0.message = message.into();
         self.retry_after(retry)
     }

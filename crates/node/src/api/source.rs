@@ -85,7 +85,7 @@ pub enum ViewError {
         /// The lowest height that is.
         lowest: Height,
     },
-    /// State sync has passed over the certificate, which is still to be fetched from peers.
+    /// State sync or a turn has passed over the certificate, which is still to be fetched from peers.
     #[error("certificates below {lowest} are not fetched yet")]
     NotFetched {
         /// The lowest height whose certificate is here.

@@ -117,7 +117,7 @@ pub enum ErrorReason {
     /// OUT_OF_RANGE: the height is above the head. Metadata `head`.
     HeightNotReached = 7,
     /// OUT_OF_RANGE: the height is no longer kept. Metadata `lowest_available_height`. With `RetryInfo`, the validator has
-    /// joined by state sync and has yet to fetch that certificate: try again, or ask another one.
+    /// yet to fetch that certificate, as after a state sync or a turn: try again, or ask another one.
     HeightPruned = 8,
     /// OUT_OF_RANGE: a subscription asks for, or has fallen behind, what is no longer kept. Metadata
     /// `lowest_available_height`. `RetryInfo` means the same as with HEIGHT_PRUNED.
