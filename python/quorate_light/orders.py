@@ -86,7 +86,7 @@ class Signer:
         self._hold(Secret(seed), sub)
 
     def _hold(self, secret: Secret, sub: int) -> None:
-        if isinstance(sub, bool) or not 0 <= sub < 2**32:
+        if isinstance(sub, bool) or not isinstance(sub, int) or not 0 <= sub < 2**32:
             raise ValueError("sub must be a whole number below 2^32")
         self._secret = secret
         self.owner = secret.owner()

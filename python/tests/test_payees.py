@@ -3,6 +3,7 @@
 import json
 import unittest
 from pathlib import Path
+from typing import Any, List
 
 from quorate_light import Payee, PayeeError, read_payee
 from quorate_light.orders import Signer
@@ -30,6 +31,7 @@ class Payees(unittest.TestCase):
         self.assertEqual(refusal.exception.code, "checksum")
 
     def test_what_is_no_number_of_an_account(self) -> None:
-        for sub in (-1, 2**32, True):
+        wrong: List[Any] = [-1, 2**32, True, "3", 0.5, None]
+        for sub in wrong:
             with self.subTest(sub), self.assertRaisesRegex(ValueError, "sub must be"):
                 Signer(bytes(32), sub)
