@@ -68,8 +68,8 @@ pub(crate) use trust::{BeaconKeyArgs, TrustArgs};
 pub(crate) use validator::{ValidatorCommand, ValidatorJoinArgs, ValidatorLeaveArgs};
 pub(crate) use venue::VenueArgs;
 
+use parse::{Sub, SubParser, height, key_or_payee};
 pub(crate) use parse::{account_id, atoms, owner};
-use parse::{height, key_or_payee};
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -335,8 +335,8 @@ pub(crate) enum AccountCommand {
         #[arg(value_parser = key_or_payee)]
         owner: (IdentityKey, Option<u32>),
         /// The sub-account number, for a key: a payee has its own.
-        #[arg(long, default_value_t = 0)]
-        sub: u32,
+        #[arg(long, default_value = "0", value_parser = SubParser)]
+        sub: Sub,
     },
 }
 

@@ -152,8 +152,10 @@ async fn a_first_payment_opens_an_account_that_costs_something() {
     assert_eq!(shown["free"][0]["atoms"], "8");
     let id = finished(&["account", "id", third]);
     assert_eq!(String::from_utf8_lossy(&id.stdout).trim(), third_account);
-    let other = finished(&["account", "id", third, "--sub", "4"]);
-    assert_eq!(other.status.code(), Some(2));
+    for sub in ["0", "4"] {
+        let other = finished(&["account", "id", third, "--sub", sub]);
+        assert_eq!(other.status.code(), Some(2), "{sub}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
