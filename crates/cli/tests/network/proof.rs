@@ -25,8 +25,8 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
     let path = |name: &str| committee.path(name).display().to_string();
     let (endpoint, genesis) = (committee.public(1), path("genesis.json"));
     let [payer, payee] = [0, 1].map(|index| path(&format!("accounts/{index}.json")));
-    let payee = run(&["keys", "show", &payee])["account"].clone();
-    let payee = payee.as_str().unwrap();
+    let owner = run(&["keys", "show", &payee]);
+    let [payee, owner] = ["account", "public_key"].map(|name| owner[name].as_str().unwrap());
     let passphrase = path("passphrase");
     let pay = ["tx", "transfer", "--amount", "7", "--to", payee];
     let keys = ["--from-key", &payer, "--passphrase-file", &passphrase];
@@ -46,6 +46,14 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
         let get = ["proof", "get"];
         let shown = run(&[&get[..], subject, &["--out", file], &at].concat());
         assert_eq!(shown["claim"], *claim);
+    }
+    for (id, is_key) in [(owner, true), (&absent, false)] {
+        let get = ["proof", "get", "account", id, "--out", &path(id)];
+        let got = finished(&[&get[..], &at].concat());
+        let said = String::from_utf8_lossy(&got.stderr);
+        assert!(got.status.success(), "{said}");
+        assert_eq!(said.contains("public key of an owner"), is_key, "{said}");
+        assert_eq!(said.contains(payee), is_key, "{said}");
     }
     // Under the certificate of now, so that a reader need not know what held then.
     committee.reach(&[1], 3).await;
