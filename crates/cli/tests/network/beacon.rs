@@ -309,9 +309,19 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     assert!(first.status.success(), "{story}");
     let of_two = root.join("shard-2/genesis.json").display().to_string();
     one.require_told_apart(1, (&of_two, 2));
+    // The beacon's key verifies this shard's certificates, which are not the chain that its file means.
+    let own = beacon.path("genesis.json");
+    let newest = finished(&[&show[..], &["--json"]].concat());
+    let newest: Value = serde_json::from_slice(&newest.stdout).unwrap();
+    let height = newest["header"]["height"].to_string();
+    let follow = ["certificate", "follow", "--from", &height, "--to", &height];
+    let followed = finished(&[&follow[..], &["--endpoint", &endpoint, "--genesis", &own]].concat());
+    let story = String::from_utf8_lossy(&followed.stderr);
+    assert_eq!(followed.status.code(), Some(5), "{story}");
+    assert!(story.contains("an endpoint of the beacon"), "{story}");
+    assert!(followed.stdout.is_empty());
 
     // The beacon hears of it, and waits for the other shard alone, which does not run.
-    let own = beacon.path("genesis.json");
     let waits_for_one = async || {
         let status = ["--json", "--endpoint", &url, "epoch", "status"];
         let status = finished(&[&status[..], &["--genesis", &own]].concat());

@@ -57,24 +57,30 @@ pub(super) async fn run(args: FollowArgs, endpoint: &str, json: bool) -> Result<
         Ok(()) => Ok(()),
         Err(End::Taking(failure)) => Err(failure),
         Err(End::Void { above }) => {
-            // Whatever it says, the advice skips no height.
-            let above = chain.last().map_or(above, |last| above.min(last.height));
+            let printed = chain.last().map(|last| last.height);
+            let (above, failure) = void(above, printed, endpoint);
             if json {
                 let facts = serde_json::json!({ "error": { "void_above": above.0 } });
                 // The exit code and the message say what matters more.
                 let _ = output::line(true, &facts, |_| String::new());
             }
-            let error = anyhow!(
-                "the shard was lost, says {endpoint}: what stands here above height {above} is void"
-            );
-            let advice = format!("Undo that. {}", go_on(above));
-            Err(Failure::new(Kind::Void, error).advise(advice))
+            Err(failure)
         }
         Err(End::Refused(status)) => Err(match chain.last() {
             None => client.refused(&status),
             Some(last) => client.refused(&status).advise(go_on(last.height)),
         }),
     }
+}
+
+/// The last height that stands after a loss, and what to tell. Whatever the endpoint says, the advice skips no height.
+fn void(above: Height, printed: Option<Height>, endpoint: &str) -> (Height, Failure) {
+    let above = printed.map_or(above, |printed| above.min(printed));
+    let error = anyhow!(
+        "the shard was lost, says {endpoint}: what stands here above height {above} is void"
+    );
+    let advice = format!("Undo that. {}", go_on(above));
+    (above, Failure::new(Kind::Void, error).advise(advice))
 }
 
 /// How another run begins for whoever keeps the heights up to this one: with one that it can compare.
@@ -91,4 +97,24 @@ fn line(header: &Header) -> String {
     let (height, epoch) = (header.height, header.epoch);
     let (time, hash) = (time_of(header.timestamp_ms), header.hash());
     format!("height {height}  epoch {epoch}  {time:29}  header {hash}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn after_a_loss_the_advice_skips_no_height() {
+        for (said, kept, advice) in [
+            (7, 7, "Go on with --from 7,"),
+            (90, 9, "Go on with --from 9,"),
+            (0, 0, "Begin again with --from 1."),
+        ] {
+            let (above, failure) = void(Height(said), Some(Height(9)), "it");
+            assert_eq!((above, failure.kind()), (Height(kept), Kind::Void));
+            let told = failure.to_string();
+            assert!(told.contains(&format!("above height {kept} is")), "{told}");
+            assert!(told.contains(advice), "{told}");
+        }
+    }
 }
