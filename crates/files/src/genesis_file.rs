@@ -24,6 +24,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use crate::json_text as text;
+use crate::keystore::Keystore;
 use crate::plain::{Audience, Existing, WriteError, read_text, write_file};
 use beacon::BeaconDocument;
 pub use error::GenesisFileError;
@@ -108,6 +109,10 @@ pub fn parse(text: &[u8], path: &Path) -> Result<Genesis, GenesisFileError> {
         },
     })?;
     if version != VERSION {
+        if Keystore::parse(text, path).is_ok() {
+            let path = path.to_owned();
+            return Err(GenesisFileError::Keystore { path });
+        }
         return Err(GenesisFileError::Version {
             path: path.to_owned(),
             found: version,

@@ -156,7 +156,15 @@ fn write_whole<T, E: From<WriteError>>(
     // The temporary file is made with mode 0600, so that a secret is never readable by others, not even briefly.
     let mut builder = tempfile::Builder::new();
     let builder = builder.prefix(UNFINISHED).rand_bytes(UNFINISHED_RANDOM);
-    let mut file = builder.tempfile_in(directory).map_err(failed)?;
+    let made = builder.tempfile_in(directory);
+    let mut file = made.map_err(|error| match error.kind() {
+        // The error itself names the temporary file, which nobody has asked for.
+        kind @ io::ErrorKind::NotFound => failed(io::Error::new(
+            kind,
+            format!("there is no directory {}", directory.display()),
+        )),
+        _ => failed(error),
+    })?;
     let written = write(&mut file)?;
     if audience == Audience::Everybody {
         let mode = std::fs::Permissions::from_mode(0o644);
@@ -208,6 +216,18 @@ mod tests {
         std::assert_matches!(written, Err(WriteError::Io { .. }));
         assert_eq!(std::fs::read(&path).unwrap(), b"old");
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_missing_directory_is_named_and_no_temporary_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let missing = directory.path().join("missing");
+        let written = write_file(&missing.join("a"), b"", Audience::Owner, Existing::Keep);
+        let (said, name) = (written.unwrap_err().to_string(), missing.display());
+        assert_eq!(
+            said,
+            format!("cannot write {name}/a: there is no directory {name}")
+        );
     }
 
     #[test]

@@ -10,7 +10,7 @@ use quorate_console::failure::{Failure, Kind};
 use quorate_console::output;
 use quorate_console::tell;
 use quorate_console::trust::{Trust, unverified};
-use quorate_light::VerifiedHeader;
+use quorate_light::{VerifiedHeader, can_be_owned};
 use quorate_settlement::Holds;
 use quorate_types::{Account, AccountId, AssetId, EntryKey, Height, IdentityKey, ShardId};
 use serde::Serialize;
@@ -308,10 +308,13 @@ async fn show(
         shown.suspended = kept.map(ShownBalance::new).collect();
     }
     output::print(json, &shown, text)?;
-    if !json && !shown.exists {
+    if !shown.exists && can_be_owned(&IdentityKey(id.0)) {
         let owned = meant_by_key(id);
-        if let Ok((Some(_), _)) = read_free(&client, &trust, &owned).await {
-            tell!("that is the public key of an owner: its first account is {owned}");
+        match read_free(&client, &trust, &owned).await {
+            Ok((Some(_), _)) => {
+                tell!("that is the public key of an owner: its first account is {owned}")
+            }
+            _ => hint_if_key(id),
         }
     }
     Ok(())
@@ -320,6 +323,15 @@ async fn show(
 /// The account that is meant if its owner's public key stands for an id: people mix up the two values of 64 digits that `keys show` prints.
 pub(crate) fn meant_by_key(id: AccountId) -> AccountId {
     AccountId::derive(&IdentityKey(id.0), 0)
+}
+
+/// For an account that does not exist. One id in sixteen could be a key as well.
+pub(super) fn hint_if_key(id: AccountId) {
+    if can_be_owned(&IdentityKey(id.0)) {
+        tell!(
+            "if you gave a public key: that names no account. Give the `payee` that `quorate keys show` prints, with --sub N for a sub-account"
+        );
+    }
 }
 
 fn text(shown: &Shown) -> String {

@@ -11,19 +11,19 @@ use quorate_console::caught_up::warn_if_behind;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::{Asking, remind};
-use quorate_console::tell;
 use quorate_console::trust::{GIVEN, Trust, unverified};
 use quorate_files::{Audience, Existing, text, write_file};
 use quorate_light::{TrustedBeacon, VerifiedBundle};
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
 use quorate_types::{
-    AccountId, Certificate, Claim, CodecError, Decode, Encode, EntryKey, Height, KeySource,
-    ProofBundle, Reader, ShardId,
+    Certificate, Claim, CodecError, Decode, Encode, EntryKey, Height, KeySource, ProofBundle,
+    Reader, ShardId,
 };
+use serde_json::{Map, Value};
 
 use self::shown::print;
-use super::account::meant_by_key;
+use super::account::hint_if_key;
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
 use crate::shown::ShownCertificate;
 
@@ -60,26 +60,10 @@ async fn get(subject: ProofSubject, endpoint: &str, json: bool) -> Result<(), Fa
     let fetched = fetch(&client, asked, height, &args).await;
     let (bytes, verified, source) = fetched.map_err(|failure| args.beacon_key.doubted(failure))?;
     print(&args.out, bytes, &verified, source, None, json)?;
-    if let (false, Claim::NoAccount { id, .. }) = (json, verified.claim()) {
-        let owned = meant_by_key(*id);
-        if is_said_to_exist(&client, owned).await {
-            tell!(
-                "that is the public key of an owner, says {endpoint}: its first account is {owned}"
-            );
-        }
+    if let Claim::NoAccount { id, .. } = verified.claim() {
+        hint_if_key(*id);
     }
     Ok(())
-}
-
-/// The endpoint's word, which is enough for a hint.
-async fn is_said_to_exist(client: &Client, id: AccountId) -> bool {
-    let request = GetProofRequest {
-        subject: Some(Subject::AccountId(id.0.to_vec().into())),
-        height: None,
-    };
-    let file = client.proof(request).await.ok();
-    let bundle = file.and_then(|file| ProofBundle::from_file(&file).ok());
-    bundle.is_some_and(|bundle| matches!(bundle.claim, Claim::Account { .. }))
 }
 
 /// Fetches a proof, verifies it and writes it to a file. Gives its length, what it proves, and whose word the key is.
@@ -232,6 +216,11 @@ fn no_proof(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
     }
     if text(bytes).is_ok_and(|text| serde_json::from_str::<ShownCertificate>(text).is_ok()) {
         return anyhow!("{name} is a certificate: `quorate certificate verify` checks it");
+    }
+    if text(bytes).is_ok_and(|text| serde_json::from_str::<Map<String, Value>>(text).is_ok()) {
+        return anyhow!(
+            "{name} is JSON: a proof is the file that `quorate proof get` writes to --out"
+        );
     }
     if Certificate::from_bytes(bytes).is_ok() {
         return anyhow!(

@@ -47,13 +47,26 @@ async fn a_file_proves_itself_to_whoever_has_the_key() {
         let shown = run(&[&get[..], subject, &["--out", file], &at].concat());
         assert_eq!(shown["claim"], *claim);
     }
-    for (id, is_key) in [(owner, true), (&absent, false)] {
-        let get = ["proof", "get", "account", id, "--out", &path(id)];
-        let got = finished(&[&get[..], &at].concat());
+    // Keys in place of ids: an owner's, and one that has no first account.
+    let stranger = run(&["keys", "show", &path("validator-0/identity.json")]);
+    let stranger = stranger["public_key"].as_str().unwrap();
+    let file = path("key.proof");
+    let (get, show) = (
+        ["proof", "get", "account", "--out", &file],
+        ["account", "show"],
+    );
+    let perhaps = "if you gave a public key";
+    for (command, id, hint) in [
+        (&get[..], owner, Some(perhaps)),
+        (&show, owner, Some(payee)),
+        (&show, stranger, Some(perhaps)),
+        (&show, &absent, None),
+    ] {
+        let got = finished(&[command, &[id, "--json"], &at].concat());
         let said = String::from_utf8_lossy(&got.stderr);
         assert!(got.status.success(), "{said}");
-        assert_eq!(said.contains("public key of an owner"), is_key, "{said}");
-        assert_eq!(said.contains(payee), is_key, "{said}");
+        assert_eq!(said.contains("public key"), hint.is_some(), "{said}");
+        assert!(hint.is_none_or(|hint| said.contains(hint)), "{said}");
     }
     // Under the certificate of now, so that a reader need not know what held then.
     committee.reach(&[1], 3).await;

@@ -27,6 +27,14 @@ fn a_new_identity_can_be_shown_without_its_passphrase() {
 }
 
 #[test]
+fn a_key_store_is_no_genesis_of_a_later_version() {
+    let desk = Desk::new();
+    desk.identity("keys");
+    desk.run(&["genesis", "show", "keys/identity.json"])
+        .fails(3, &["identity.json is a key store"]);
+}
+
+#[test]
 fn keys_need_a_safe_passphrase_and_a_place() {
     let desk = Desk::new();
     desk.run(&["keys", "new", "--out", "."])

@@ -39,6 +39,12 @@ pub enum GenesisFileError {
         /// The file.
         path: PathBuf,
     },
+    /// The file is a key store.
+    #[error("{} is a key store, not a genesis file", path.display())]
+    Keystore {
+        /// The file.
+        path: PathBuf,
+    },
     /// The text is no JSON, or has no version.
     #[error(
         "{} is no genesis file, or is cut short ({source}): that is the JSON which `quorate genesis new` writes",
