@@ -19,6 +19,7 @@ mod randomness;
 #[cfg(test)]
 mod released;
 mod shards;
+mod sourced;
 mod top;
 mod transaction;
 mod trust;
@@ -49,7 +50,7 @@ pub(crate) use certificate::{CertificateCommand, FollowArgs};
 pub(crate) use chain::ChainArgs;
 pub(crate) use committee::{CommitteeCommand, CommitteeDrawArgs, CommitteePlanArgs};
 pub(crate) use config::{ConfigCommand, ConfigFileArgs, ConfigJoinArgs, ConfigNewArgs};
-pub(crate) use db::{DbCommand, DbPruneArgs, DbVerifyArgs, Pin};
+pub(crate) use db::{DbCommand, DbPruneArgs, DbVerifyArgs};
 pub(crate) use epoch::{EpochCommand, NameArgs, NextArgs, SeatArgs, TurnArgs};
 pub(crate) use ethereum::{
     EthereumCommand, EthereumRelayArgs, EthereumSettingsArgs, EthereumStatusArgs,
@@ -68,8 +69,9 @@ pub(crate) use trust::{BeaconKeyArgs, TrustArgs};
 pub(crate) use validator::{ValidatorCommand, ValidatorJoinArgs, ValidatorLeaveArgs};
 pub(crate) use venue::VenueArgs;
 
-use parse::{Sub, SubParser, height, key_or_payee};
 pub(crate) use parse::{account_id, atoms, owner};
+use parse::{height, key_or_payee};
+use sourced::{Sourced, WithSource};
 
 const EXIT_CODES: &str = "\
 Exit codes:
@@ -335,8 +337,8 @@ pub(crate) enum AccountCommand {
         #[arg(value_parser = key_or_payee)]
         owner: (IdentityKey, Option<u32>),
         /// The sub-account number, for a key: a payee has its own.
-        #[arg(long, default_value = "0", value_parser = SubParser)]
-        sub: Sub,
+        #[arg(long, default_value = "0", value_parser = WithSource(clap::value_parser!(u32)))]
+        sub: Sourced<u32>,
     },
 }
 

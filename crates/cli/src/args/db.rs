@@ -1,11 +1,11 @@
 //! The command line of `quorate db`.
 
-use std::ffi::OsStr;
 use std::path::PathBuf;
 
-use clap::builder::{PathBufValueParser, TypedValueParser};
-use clap::parser::ValueSource;
-use clap::{Arg, Args, Command, Subcommand};
+use clap::builder::PathBufValueParser;
+use clap::{Args, Subcommand};
+
+use super::sourced::{Sourced, WithSource};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DbCommand {
@@ -35,45 +35,8 @@ pub(crate) struct DbVerifyArgs {
     )]
     pub(crate) file: Option<PathBuf>,
     /// The genesis file that an exported file is checked against, or that the configuration's must equal.
-    #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS", value_parser = PinParser)]
-    pub(crate) genesis: Option<Pin>,
-}
-
-/// A genesis file that somebody goes by.
-#[derive(Clone, Debug)]
-pub(crate) struct Pin {
-    pub(crate) path: PathBuf,
-    /// Whether the command line names it. The environment may name one for other commands.
-    pub(crate) is_typed: bool,
-}
-
-#[derive(Clone)]
-struct PinParser;
-
-impl TypedValueParser for PinParser {
-    type Value = Pin;
-
-    fn parse_ref(
-        &self,
-        command: &Command,
-        arg: Option<&Arg>,
-        value: &OsStr,
-    ) -> Result<Pin, clap::Error> {
-        self.parse_ref_(command, arg, value, ValueSource::CommandLine)
-    }
-
-    fn parse_ref_(
-        &self,
-        command: &Command,
-        arg: Option<&Arg>,
-        value: &OsStr,
-        source: ValueSource,
-    ) -> Result<Pin, clap::Error> {
-        Ok(Pin {
-            path: PathBufValueParser::new().parse_ref(command, arg, value)?,
-            is_typed: source == ValueSource::CommandLine,
-        })
-    }
+    #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS", value_parser = WithSource(PathBufValueParser::new()))]
+    pub(crate) genesis: Option<Sourced<PathBuf>>,
 }
 
 #[derive(Debug, Args)]

@@ -1,10 +1,5 @@
 //! Values of options, from text.
 
-use std::ffi::OsStr;
-
-use clap::builder::TypedValueParser;
-use clap::parser::ValueSource;
-use clap::{Arg, Command};
 use quorate_console::client::listener;
 use quorate_console::decimal;
 pub(crate) use quorate_console::parse::account_id;
@@ -58,42 +53,6 @@ pub(crate) fn owner(text: &str) -> Result<(IdentityKey, u32), String> {
     match key_or_payee(key)? {
         (key, None) => Ok((key, sub)),
         (_, Some(_)) => Err("a payee has its number in it, and takes no :SUB".into()),
-    }
-}
-
-/// A sub-account number that has a default.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Sub {
-    pub(crate) number: u32,
-    pub(crate) is_given: bool,
-}
-
-#[derive(Clone)]
-pub(super) struct SubParser;
-
-impl TypedValueParser for SubParser {
-    type Value = Sub;
-
-    fn parse_ref(
-        &self,
-        command: &Command,
-        arg: Option<&Arg>,
-        text: &OsStr,
-    ) -> Result<Sub, clap::Error> {
-        self.parse_ref_(command, arg, text, ValueSource::CommandLine)
-    }
-
-    fn parse_ref_(
-        &self,
-        command: &Command,
-        arg: Option<&Arg>,
-        text: &OsStr,
-        source: ValueSource,
-    ) -> Result<Sub, clap::Error> {
-        Ok(Sub {
-            number: clap::value_parser!(u32).parse_ref(command, arg, text)?,
-            is_given: source != ValueSource::DefaultValue,
-        })
     }
 }
 

@@ -200,11 +200,11 @@ pub(crate) async fn run(
         }
         AccountCommand::Id { owner, sub } => {
             let (owner, named) = owner;
-            if named.is_some() && sub.is_given {
+            if named.is_some() && sub.is_typed {
                 let error = anyhow!("a payee has its number in it, and takes no --sub");
                 return Err(Failure::new(Kind::Usage, error));
             }
-            let id = AccountId::derive(&owner, named.unwrap_or(sub.number)).to_hex();
+            let id = AccountId::derive(&owner, named.unwrap_or(sub.value)).to_hex();
             output::print(json, &id, String::clone)?;
             Ok(())
         }

@@ -16,7 +16,7 @@ use quorate_node::database::{self, Check, DatabaseError, Directory, FileSummary,
 use quorate_types::{Genesis, IdentityKey};
 use serde::Serialize;
 
-use crate::args::{DbCommand, DbPruneArgs, DbVerifyArgs, Pin};
+use crate::args::{DbCommand, DbPruneArgs, DbVerifyArgs};
 
 /// How often long work says how far it is.
 const TELL: Duration = Duration::from_secs(1);
@@ -75,11 +75,11 @@ impl Place {
     }
 
     /// Whoever was handed a directory was handed its genesis file as well, and goes by another one.
-    fn require_genesis(&self, pin: &Pin) -> Result<(), Failure> {
-        if genesis_file::read(&pin.path).or_fail(Kind::File)? == self.genesis {
+    fn require_genesis(&self, pin: &Path) -> Result<(), Failure> {
+        if genesis_file::read(pin).or_fail(Kind::File)? == self.genesis {
             return Ok(());
         }
-        let (named, pinned) = (self.config.genesis.display(), pin.path.display());
+        let (named, pinned) = (self.config.genesis.display(), pin.display());
         let error = anyhow!("the configuration's genesis file {named} is not that of {pinned}");
         Err(Failure::new(Kind::File, error))
     }
@@ -151,7 +151,7 @@ struct ShownVerdict {
 
 fn verify(args: &DbVerifyArgs, json: bool) -> Result<(), Failure> {
     if let (Some(file), Some(genesis)) = (&args.file, &args.genesis) {
-        let genesis = genesis_file::read(&genesis.path).or_fail(Kind::File)?;
+        let genesis = genesis_file::read(&genesis.value).or_fail(Kind::File)?;
         let found = database::check_file(&genesis, file, &mut told()).map_err(failed)?;
         return print_file(file, &found, "verified", json);
     }
@@ -159,7 +159,7 @@ fn verify(args: &DbVerifyArgs, json: bool) -> Result<(), Failure> {
     let config = config.context("give --config FILE, or --file FILE and --genesis FILE");
     let place = Place::read(config.or_fail(Kind::Usage)?)?;
     if let Some(pin) = &args.genesis
-        && let Err(failure) = place.require_genesis(pin)
+        && let Err(failure) = place.require_genesis(&pin.value)
     {
         if pin.is_typed {
             return Err(failure);
