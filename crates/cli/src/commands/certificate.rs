@@ -166,7 +166,15 @@ fn read(file: &Path) -> anyhow::Result<ShownCertificate> {
     if ProofBundle::from_file(&bytes).is_ok() {
         bail!("{name} is a proof: `quorate proof verify` checks it");
     }
-    serde_json::from_str(text(&bytes).with_context(unreadable)?)
+    let text = text(&bytes).with_context(unreadable)?;
+    let certificates = serde_json::Deserializer::from_str(text).into_iter::<ShownCertificate>();
+    if certificates.map_while(Result::ok).nth(1).is_some() {
+        bail!(
+            "{name} has several certificates, and this takes one: put it in a file of its own. \
+             Of `quorate certificate follow --json` that is one line"
+        );
+    }
+    serde_json::from_str(text)
         .with_context(|| format!("{name} is not what `quorate certificate show --json` prints"))
 }
 

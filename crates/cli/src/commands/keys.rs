@@ -23,6 +23,9 @@ struct Shown {
     /// One of the key's accounts: the first, unless another is asked for.
     #[serde(skip_serializing_if = "Option::is_none")]
     account: Option<String>,
+    /// Its number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sub: Option<u32>,
     /// The same account, as payers are told it.
     #[serde(skip_serializing_if = "Option::is_none")]
     payee: Option<String>,
@@ -87,6 +90,7 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
         },
         public_key: public.to_hex(),
         account: payee.map(|payee| payee.account().to_hex()),
+        sub: payee.map(|payee| payee.sub),
         payee: payee.map(|payee| payee.to_string()),
     };
     output::print(json, &shown, |shown| {
@@ -95,6 +99,9 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
             ("kind", public.kind().to_string()),
             ("public key", shown.public_key.clone()),
         ]);
+        if let Some(sub @ 1..) = shown.sub {
+            text.push_str(&format!("sub-account {sub}\n"));
+        }
         if let (Some(account), Some(payee)) = (&shown.account, &shown.payee) {
             text.push_str(&format!("account     {account}\npayee       {payee}\n"));
         }

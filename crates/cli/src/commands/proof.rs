@@ -20,7 +20,6 @@ use quorate_types::{
     Certificate, Claim, CodecError, Decode, Encode, EntryKey, Height, KeySource, ProofBundle,
     Reader, ShardId,
 };
-use serde_json::{Map, Value};
 
 use self::shown::print;
 use super::account::hint_if_key;
@@ -217,9 +216,9 @@ fn no_proof(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
     if text(bytes).is_ok_and(|text| serde_json::from_str::<ShownCertificate>(text).is_ok()) {
         return anyhow!("{name} is a certificate: `quorate certificate verify` checks it");
     }
-    if text(bytes).is_ok_and(|text| serde_json::from_str::<Map<String, Value>>(text).is_ok()) {
+    if text(bytes).is_ok_and(|text| text.trim_start().starts_with('{')) {
         return anyhow!(
-            "{name} is JSON: a proof is the file that `quorate proof get` writes to --out"
+            "{name} looks like JSON: a proof is the file that `quorate proof get` writes to --out"
         );
     }
     if Certificate::from_bytes(bytes).is_ok() {

@@ -134,4 +134,6 @@ fn another_key_or_file_is_refused() {
     let text = std::fs::read_to_string(example("certificate.json")).unwrap();
     desk.write("cut.json", &text[..text.len() / 2], 0o644);
     verify("cut.json").fails(3, &["cut.json", "EOF"]);
+    desk.write("two.json", &format!("{0}\n{0}\n", sample()), 0o644);
+    verify("two.json").fails(3, &["two.json has several certificates"]);
 }

@@ -13,6 +13,10 @@ fn a_new_identity_can_be_shown_without_its_passphrase() {
     assert_eq!(shown["kind"], "identity");
     let account = desk.run(&["account", "id", &key, "--json"]).json();
     assert_eq!(shown["account"], account);
+    let show = ["keys", "show", "keys/identity.json", "--sub", "17"];
+    assert!(desk.run(&show).out.contains("\nsub-account 17\n"));
+    let other = desk.run(&[&show[..], &["--json"]].concat()).json();
+    assert_eq!([&shown["sub"], &other["sub"]], [0, 17]);
 
     let again = [
         "keys",

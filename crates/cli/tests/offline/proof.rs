@@ -29,6 +29,7 @@ fn what_is_no_proof_is_named_for_what_it_is() {
         (&canonical(), "a certificate's `canonical` bytes"),
         (&[&[2][..], &sample()[1..]].concat(), "from an earlier one"),
         (br#"{"verified": true}"#, "writes to --out"),
+        (b"{\"height\": 1}\n{\"heig", "writes to --out"),
         (b"hello", "it is something else"),
     ] {
         std::fs::write(desk.path("given.proof"), content).unwrap();
