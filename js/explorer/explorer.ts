@@ -210,6 +210,8 @@ function isMissing(error: unknown): boolean {
 }
 
 function messageOf(error: unknown): string {
+  // What the package says of a failed fetch is for programmers.
+  if (error instanceof TypeError && error.cause instanceof Error) return error.cause.message;
   if (!(error instanceof FetchError)) return error instanceof Error ? error.message : String(error);
   // Nothing in it may close the quotation or turn the line around.
   const word = error.message.slice(0, WORD_MAX).replace(/[^ -~]/g, " ");

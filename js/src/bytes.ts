@@ -13,6 +13,19 @@ export function unhex(text: string, length: number, what: string): Uint8Array {
   return hexToBytes(text);
 }
 
+/** A number below 2^`bits`. `BigInt` alone makes 0 of an empty field of a form, and takes a `number` that was rounded. */
+export function whole(value: number | bigint, bits: number, what: string): bigint {
+  if (typeof value !== "bigint" && !Number.isSafeInteger(value)) throw new TypeError(`${what} must be a bigint, or a whole number below 2^53`);
+  if (BigInt(value) >> BigInt(bits)) throw new RangeError(`${what} is out of range`);
+  return BigInt(value);
+}
+
+/** A copy of a file. `Uint8Array` alone makes an empty one of a text or a promise. */
+export function copy(file: Uint8Array | ArrayBuffer): Uint8Array {
+  if (file?.byteLength === undefined) throw new TypeError("a file must be a Uint8Array or an ArrayBuffer");
+  return new Uint8Array(file);
+}
+
 export function equal(left: Uint8Array, right: Uint8Array): boolean {
   return left.length === right.length && left.every((byte, at) => byte === right[at]);
 }

@@ -3,7 +3,7 @@ import { malformed } from "./error.js";
 import { type Outcome, readReceipt } from "./receipt.js";
 import { absent, accountId, climb, content, leaf, place, present, RECEIPTS_FIELD, STATE_DEPTH, STATE_FIELD } from "./trees.js";
 
-/** Balances by the number of the asset, in atoms. */
+/** Balances by the number of the asset, in atoms. An asset of which there is nothing is left out. */
 export type Balances = Map<number, bigint>;
 
 /** That the height is final. */

@@ -1,5 +1,5 @@
 import { GroupKey } from "./bls.js";
-import { equal, hex, integer, join, Reader, unhex } from "./bytes.js";
+import { copy, equal, hex, integer, join, Reader, unhex, whole } from "./bytes.js";
 import { type Claim, readClaim, type ReadClaim } from "./claim.js";
 import { malformed, ProofError } from "./error.js";
 import { content, HISTORY_FIELD, path, RECORD_FIELD, tag, tagged } from "./trees.js";
@@ -25,6 +25,12 @@ export interface ChainPin {
 
 /** What a reader must know and takes from somebody it trusts. `quorate genesis show --pin` prints it. */
 export type Pin = BeaconPin | ChainPin;
+
+/** Which kind a pin is of. */
+export function isBeacon(pin: Pin): pin is BeaconPin {
+  if (!pin?.groupKey) throw new TypeError("a pin must be what `quorate genesis show --pin` prints, parsed");
+  return "network" in pin;
+}
 
 /** Where and when a claim holds. */
 export interface Place {
@@ -135,6 +141,7 @@ interface File {
 }
 
 export function readFile(bytes: Uint8Array): File {
+  if (bytes[0] === 0x7b) malformed("this is JSON, and no .proof file");
   const reader = new Reader(bytes);
   const version = reader.small(2);
   if (version !== 3 && version !== 4) malformed(`a file of version ${version}: this package reads 3 and 4`);
@@ -169,22 +176,25 @@ export class LightClient {
   #vouched: Uint8Array | undefined;
 
   private constructor(pin: Pin) {
+    const ofBeacon = isBeacon(pin);
     const key = new GroupKey(unhex(pin.groupKey, 96, "groupKey"));
-    if ("network" in pin) {
+    if (ofBeacon) {
       this.#beacon = { key, network: unhex(pin.network, 32, "network") };
     } else {
-      const [chain, epoch] = [unhex(pin.chain, 32, "chain"), BigInt(pin.epoch)];
-      this.#committee = { key, chain, shard: Number(BigInt(pin.shard)), epoch, stays: true, first: 0n };
+      const [chain, epoch] = [unhex(pin.chain, 32, "chain"), whole(pin.epoch, 64, "epoch")];
+      this.#committee = { key, chain, shard: Number(whole(pin.shard, 32, "shard")), epoch, stays: true, first: 0n };
     }
   }
 
   /** Trusts a beacon's key, and with it all committees of its network. */
   static beacon(pin: BeaconPin): LightClient {
+    if (!isBeacon(pin)) throw new TypeError("this pin is of one chain");
     return new LightClient(pin);
   }
 
   /** Trusts the key of one chain. */
   static chain(pin: ChainPin): LightClient {
+    if (isBeacon(pin)) throw new TypeError("this pin is of a beacon");
     return new LightClient(pin);
   }
 
@@ -199,7 +209,7 @@ export class LightClient {
    */
   verify(bytes: Uint8Array | ArrayBuffer): Proved {
     // A copy, for a part of it is remembered.
-    const file = readFile(new Uint8Array(bytes));
+    const file = readFile(copy(bytes));
     const { key, chain, shard, epoch, stays, first } = this.#committeeOf(file);
     const { source, height, time, past, claim } = file;
     // Hashes are computed from the claim upwards, and the signature is for what comes out.
@@ -213,7 +223,7 @@ export class LightClient {
     }
     if (height < first) throw new ProofError("before-term", `height ${height} under a key whose term begins at ${first}`);
     if (!key.signed(signingBytes(signed), file.signature, "signature", "the committee")) {
-      throw new ProofError("not-signed", "the committee did not sign this");
+      throw new ProofError("not-signed", "the committee did not sign this: it is forged or damaged, or the pin is of another chain");
     }
     // Else the key of a term that has ended could speak for later ones.
     if (about.epoch > source.epoch) throw new ProofError("wrong-epoch", `of epoch ${about.epoch}, the key is for ${source.epoch}`);

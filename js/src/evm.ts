@@ -2,8 +2,8 @@
 
 import { bls12_381 } from "@noble/curves/bls12-381.js";
 import { parse } from "./bls.js";
-import { hex, integer, join, unhex } from "./bytes.js";
-import { type Pin, readFile } from "./client.js";
+import { copy, hex, integer, join, unhex, whole } from "./bytes.js";
+import { isBeacon, type Pin, readFile } from "./client.js";
 import type { ErrorCode } from "./error.js";
 
 const { G1, G2 } = bls12_381;
@@ -76,7 +76,8 @@ function words(...numbers: (bigint | number | boolean)[]): string {
  * @throws {ProofError} if the bytes are no such file, or one of its points is none.
  */
 export function evmCall(bytes: Uint8Array | ArrayBuffer, functionName?: "learn"): EvmCall {
-  const file = new Uint8Array(bytes);
+  if (functionName !== undefined && functionName !== "learn") throw new TypeError('the file says which function is called, unless that is "learn"');
+  const file = copy(bytes);
   const { source, signature, claim } = readFile(file);
   const beacon = "key" in source ? source : undefined;
   const points: EvmPoints = {
@@ -103,11 +104,11 @@ function renewed(file: Uint8Array, value: Uint8Array | undefined): Uint8Array {
 
 /** What the contract's constructor takes, from what `quorate genesis show --pin` prints; `data` goes behind the contract's code. */
 export function evmPin(pin: Pin): { args: [EvmPin]; data: Hex } {
-  const isBeacon = "network" in pin;
-  const chain = hex(unhex(isBeacon ? pin.network : pin.chain, 32, isBeacon ? "network" : "chain"));
-  const [shard, epoch] = isBeacon ? [0, 0n] : [pin.shard, BigInt(pin.epoch)];
+  const ofBeacon = isBeacon(pin);
+  const chain = hex(unhex(ofBeacon ? pin.network : pin.chain, 32, ofBeacon ? "network" : "chain"));
+  const [shard, epoch] = ofBeacon ? [0, 0n] : [Number(whole(pin.shard, 32, "shard")), whole(pin.epoch, 64, "epoch")];
   const { x, y } = keyOf(unhex(pin.groupKey, 96, "groupKey"));
   const groupKey = [...x, ...y];
-  const data = words(isBeacon, BigInt(`0x${chain}`), shard, epoch, ...groupKey);
-  return { args: [{ isBeacon, chain: `0x${chain}`, shard, epoch, groupKey }], data: `0x${data}` };
+  const data = words(ofBeacon, BigInt(`0x${chain}`), shard, epoch, ...groupKey);
+  return { args: [{ isBeacon: ofBeacon, chain: `0x${chain}`, shard, epoch, groupKey }], data: `0x${data}` };
 }

@@ -1,4 +1,4 @@
-import { join, Reader } from "./bytes.js";
+import { join, Reader, whole } from "./bytes.js";
 
 /** What to ask a validator for. */
 export type Subject =
@@ -12,6 +12,7 @@ export type Subject =
 export interface FetchOptions {
   /** `listen.http` of a validator of the beacon: the file then starts from the beacon's key. */
   beacon?: string | URL;
+  /** Ends the wait for a silent validator: `AbortSignal.timeout(10_000)`. */
   signal?: AbortSignal;
 }
 
@@ -32,7 +33,9 @@ export class FetchError extends Error {
 
 async function get(url: string | URL, path: string, signal: AbortSignal | undefined): Promise<Uint8Array> {
   const base = String(url).replace(/\/+$/, "");
-  const answer = await fetch(`${base}${path}`, signal ? { signal } : {});
+  const answer = await fetch(`${base}${path}`, signal ? { signal } : {}).catch((cause: unknown) => {
+    throw signal?.aborted ? cause : new TypeError(`no answer from ${base}: is that the listen.http of a running validator?`, { cause });
+  });
   const body = answer.body?.getReader();
   // React Native has no streams, and gives an answer whole.
   let bytes = body ? new Uint8Array() : new Uint8Array(await answer.arrayBuffer());
@@ -52,15 +55,17 @@ async function get(url: string | URL, path: string, signal: AbortSignal | undefi
 }
 
 function pathOf(subject: Subject): string {
-  if ("finality" in subject) return `finality${subject.finality === "newest" ? "" : `/${subject.finality}`}`;
-  if ("receipt" in subject) return `receipt/${encodeURIComponent(subject.receipt)}`;
-  const height = subject.height === undefined ? "" : `?height=${subject.height}`;
-  return `account/${encodeURIComponent(subject.account)}${height}`;
+  const { finality, receipt, account, height } = { ...subject } as Record<string, string | number | bigint | undefined>;
+  if (finality !== undefined) return `finality${finality === "newest" ? "" : `/${whole(finality as number, 64, "finality")}`}`;
+  if (typeof receipt === "string") return `receipt/${encodeURIComponent(receipt)}`;
+  if (typeof account !== "string") throw new TypeError("ask for { finality }, { account } or { receipt }; ids are hexadecimal");
+  return `account/${encodeURIComponent(account)}${height === undefined ? "" : `?height=${whole(height as number, 64, "height")}`}`;
 }
 
 /**
  * Asks a validator's `listen.http` for a `.proof` file. Nothing in it is checked: `LightClient.verify` does that.
  * @throws {FetchError} if the validator refuses.
+ * @throws {TypeError} if it cannot be reached, as `fetch` does.
  */
 export async function fetchProof(url: string | URL, subject: Subject, options: FetchOptions = {}): Promise<Uint8Array> {
   const file = await get(url, `/proof/${pathOf(subject)}`, options.signal);

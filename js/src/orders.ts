@@ -2,7 +2,7 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 import { blake3 } from "@noble/hashes/blake3.js";
 import { scryptAsync } from "@noble/hashes/scrypt.js";
 import { sha256 } from "@noble/hashes/sha2.js";
-import { equal, hex, integer, join, unhex } from "./bytes.js";
+import { equal, hex, integer, join, unhex, whole } from "./bytes.js";
 import { payeeText } from "./checksum.js";
 import { accountId, tag } from "./trees.js";
 
@@ -60,7 +60,7 @@ export class Signer {
 
   /** The key of 32 secret bytes, and the account with this number among the owner's. */
   constructor(seed: Uint8Array, sub = 0) {
-    if (seed.length !== 32) throw new TypeError("a secret key has 32 bytes");
+    if (!ArrayBuffer.isView(seed) || seed.length !== 32) throw new TypeError("a secret key is a Uint8Array of 32 bytes");
     // An empty field of a form would pass for 0.
     if (!Number.isInteger(sub) || sub < 0 || sub >= 2 ** 32) throw new RangeError("sub must be a whole number below 2^32");
     this.#seed = Uint8Array.from(seed);
@@ -72,8 +72,10 @@ export class Signer {
 
   /** Opens a key store that `quorate keys new` wrote: its text. */
   static async open(keystore: string, passphrase: string, sub = 0): Promise<Signer> {
-    const { crypto: { kdf, cipher, checksum }, sealing } = JSON.parse(keystore);
-    const known = kdf.function === "scrypt" && cipher.function === "aes-128-ctr" && checksum.function === "sha256";
+    if (typeof keystore !== "string" || !keystore.trimStart().startsWith("{")) throw new TypeError("keystore must be the text in the file");
+    if (typeof passphrase !== "string") throw new TypeError("passphrase must be a string");
+    const { crypto: { kdf, cipher, checksum } = {}, sealing } = JSON.parse(keystore.trimStart());
+    const known = kdf?.function === "scrypt" && cipher?.function === "aes-128-ctr" && checksum?.function === "sha256";
     if (!known || sealing) throw new TypeError("this is no key store of a wallet");
     const text = passphrase.normalize("NFKD").replace(/[\0-\x1f\x7f-\x9f]/g, "");
     const { n, r, p, dklen, salt } = kdf.params;
@@ -90,14 +92,17 @@ export class Signer {
 
   /** Signs an order: bytes for the venue. */
   order(order: Order): Signed {
+    only(order, "chain shard venue instrument side lots limitPrice feeCapPpm reduceOnly expires nonce");
+    const { reduceOnly = false } = order;
+    if (typeof reduceOnly !== "boolean") throw new TypeError("reduceOnly must be true or false");
     if (order.side !== "buy" && order.side !== "sell") throw new TypeError("side must be buy or sell");
     // The chain reads it with a sign, and would sell at any price.
-    if (BigInt(order.limitPrice) >> 63n) throw new RangeError("limitPrice is out of range");
+    whole(order.limitPrice, 63, "limitPrice");
     const content = join(
       number(2, 2, "version"), unhex(order.chain, 32, "chain"), number(order.shard, 4, "shard"),
       unhex(this.account, 32, "account"), unhex(order.venue, 32, "venue"), number(order.instrument, 4, "instrument"),
       flag(order.side === "buy"), number(order.lots, 8, "lots"), number(order.limitPrice, 8, "limitPrice"),
-      number(order.feeCapPpm, 4, "feeCapPpm"), flag(order.reduceOnly ?? false), number(order.expires, 8, "expires"),
+      number(order.feeCapPpm, 4, "feeCapPpm"), flag(reduceOnly), number(order.expires, 8, "expires"),
       number(order.nonce, 8, "nonce"),
     );
     const id = blake3(join(tag("order-id"), content));
@@ -106,6 +111,7 @@ export class Signer {
 
   /** Signs a cancel: an operation for any validator, like those of `quorate margin`. */
   cancel(cancel: Cancel): Signed {
+    only(cancel, "chain shard venue belowNonce lane sequence validUntilRound");
     const one = number(1, 4, "count");
     const content = join(
       number(1, 2, "version"), unhex(cancel.chain, 32, "chain"), number(cancel.shard, 4, "shard"),
@@ -127,7 +133,11 @@ function flag(value: boolean): Uint8Array {
 }
 
 function number(value: number | bigint, length: number, what: string): Uint8Array {
-  const whole = BigInt(value);
-  if (whole < 0n || whole >> BigInt(8 * length)) throw new RangeError(`${what} is out of range`);
-  return integer(whole, length);
+  return integer(whole(value, 8 * length, what), length);
+}
+
+/** Refuses other fields than these: a misspelt one would be signed as if it were not there. */
+function only(fields: object, names: string): void {
+  const other = Object.keys(fields).find((name) => !names.split(" ").includes(name));
+  if (other !== undefined) throw new TypeError(`${other} is none of these fields: ${names}`);
 }

@@ -44,6 +44,7 @@ export class PayeeError extends Error {
 
 /** Reads what `quorate keys show` prints as `payee`. Blanks around it are left out. */
 export function readPayee(payee: string): Payee {
+  if (typeof payee !== "string") throw new TypeError("a payee must be a string");
   // Of Unicode's white space, `trim` leaves this one.
   const text = payee.replaceAll("\x85", " ").trim();
   // Of ASCII alone: the Kelvin sign would become a k.

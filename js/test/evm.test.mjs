@@ -30,5 +30,8 @@ test("what is no file, no point or no pin is refused at once", () => {
   assert.throws(() => evmCall(forged), { name: "ProofError", code: "signature" });
   assert.throws(() => evmCall(Uint8Array.fromHex(file).slice(0, 50)), { name: "ProofError", code: "malformed" });
   assert.throws(() => evmPin({ ...pin, groupKey: `c0${"00".repeat(95)}` }), { name: "ProofError", code: "group-key" });
+  assert.throws(() => evmCall(Uint8Array.fromHex(file), "receipt"), /the file says which function/);
+  assert.throws(() => evmCall(file), /must be a Uint8Array/);
+  assert.throws(() => evmPin(JSON.stringify(pin)), /parsed/);
   assert.throws(() => evmPin({ ...pin, chain: "00" }), /chain must be 64 hexadecimal digits/);
 });

@@ -20,6 +20,7 @@ const server = createServer((request, response) => {
   if (request.url === "/proof/finality") return response.end(Uint8Array.fromHex(alone.file));
   if (request.url === "/proof/key/7") return response.end(key);
   if (request.url === "/proof/finality/1") return response.end(Buffer.alloc(17 * 1024 * 1024));
+  if (request.url === "/proof/finality/2") return response.destroy();
   response.writeHead(404).end("there is no such thing\n");
 });
 let url;
@@ -60,6 +61,25 @@ test("a pin that is none is refused at once", () => {
   assert.throws(() => LightClient.chain({ ...alone.pin, groupKey: "00" }), /groupKey must be 192 hexadecimal digits/);
   assert.throws(() => LightClient.chain({ ...alone.pin, shard: undefined }), TypeError);
   assert.throws(() => LightClient.beacon({ ...beacon.pin, network: undefined }), /network must be 64/);
+  assert.throws(() => LightClient.chain({ ...alone.pin, epoch: "" }), /epoch must be a bigint/);
+  assert.throws(() => LightClient.of(JSON.stringify(alone.pin)), /--pin` prints, parsed/);
+  assert.throws(() => LightClient.beacon(alone.pin), /is of one chain/);
+  assert.throws(() => LightClient.chain(beacon.pin), /is of a beacon/);
+});
+
+test("a caller's slip is not blamed on the file or the validator", async () => {
+  const client = LightClient.of(alone.pin);
+  for (const file of [alone.file, Promise.resolve(), undefined]) assert.throws(() => client.verify(file), /must be a Uint8Array/);
+  assert.throws(() => client.verify(Buffer.from('{"header": {}}')), { code: "malformed", message: /is JSON/ });
+  for (const subject of ["ab".repeat(32), undefined, { account: new Uint8Array(32) }, { transaction: "ab" }]) {
+    await assert.rejects(fetchProof(url, subject), /ask for \{ finality \}/);
+  }
+  await assert.rejects(fetchProof(url, { finality: "latest" }), /finality must be/);
+  await assert.rejects(fetchProof(url, { account: "ab", height: null }), /height must be/);
+});
+
+test("an address that gives no answer is named", async () => {
+  await assert.rejects(fetchProof(url, { finality: 2 }), { name: "TypeError", message: /no answer from http:\/\/127.0.0.1:\d+: / });
 });
 
 test("answers are read where fetch has no streams", async (context) => {

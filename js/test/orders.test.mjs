@@ -37,3 +37,26 @@ test("what no order can say is refused", () => {
   assert.throws(() => signer.order({ ...order, venue: "00" }), /venue must be 64 hexadecimal digits/);
   assert.throws(() => new Signer(new Uint8Array(31)), /32 bytes/);
 });
+
+test("nothing is signed that its writer may have meant otherwise", () => {
+  const signer = new Signer(new Uint8Array(32));
+  const order = numbers(vectors.orders[0].order);
+  for (const name of ["shard", "instrument", "lots", "limitPrice", "feeCapPpm", "expires", "nonce"]) {
+    for (const value of ["", " ", "10", false, null, undefined, 1.5, 2 ** 53]) {
+      assert.throws(() => signer.order({ ...order, [name]: value }), new RegExp(`${name} must be a bigint`));
+    }
+  }
+  assert.throws(() => signer.order({ ...order, reduceOnly: "false" }), /reduceOnly must be true or false/);
+  assert.throws(() => signer.order({ ...order, reduce_only: true }), /reduce_only is none of these fields/);
+  const cancel = numbers(vectors.cancels[0].cancel);
+  assert.throws(() => signer.cancel({ ...cancel, belowNonce: "" }), /belowNonce must be a bigint/);
+  assert.throws(() => signer.cancel({ ...cancel, lanes: 1 }), /lanes is none of these fields/);
+});
+
+test("what is no key is named", async () => {
+  const { content, passphrase } = vectors.keystore;
+  assert.throws(() => new Signer("a".repeat(32)), /is a Uint8Array/);
+  await assert.rejects(Signer.open("ada.json", passphrase), /the text in the file/);
+  await assert.rejects(Signer.open("{}", passphrase), /no key store of a wallet/);
+  await assert.rejects(Signer.open(JSON.stringify(content), Buffer.from(passphrase)), /passphrase must be a string/);
+});

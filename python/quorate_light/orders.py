@@ -44,6 +44,12 @@ class Order:
     reduce_only: bool = False
     """Whether fills may only make a position smaller."""
 
+    def __post_init__(self) -> None:
+        _require_numbers(self, "shard", "instrument", "lots", "limit_price", "fee_cap_ppm", "expires", "nonce")
+        # The text "false" is true.
+        if not isinstance(self.reduce_only, bool):
+            raise ValueError("reduce_only must be True or False")
+
 
 @dataclass(frozen=True)
 class Cancel:
@@ -59,6 +65,9 @@ class Cancel:
     """The last round at which it may be ordered."""
     lane: int = 0
     """One of the account's independent sequences."""
+
+    def __post_init__(self) -> None:
+        _require_numbers(self, "shard", "below_nonce", "sequence", "valid_until_round", "lane")
 
 
 @dataclass(frozen=True)
@@ -144,6 +153,14 @@ class Signer:
         )
         name, signature = self._secret.sign_operation(content)
         return Signed(name.hex(), content + struct.pack("<I", 1) + signature)
+
+
+def _require_numbers(fields: object, *names: str) -> None:
+    for name in names:
+        value = getattr(fields, name)
+        # False would be signed as 0. Integers of other libraries have the method, too.
+        if isinstance(value, bool) or not hasattr(value, "__index__"):
+            raise ValueError(f"{name} must be a whole number")
 
 
 def _packed(layout: str, *values: object) -> bytes:

@@ -56,3 +56,11 @@ class Orders(unittest.TestCase):
                 signer.order(Order(**{**order, name: value}))
         with self.assertRaises(ValueError):
             Signer(b"short")
+
+    def test_ambiguous(self) -> None:
+        order = fields(VECTORS["orders"][0]["order"])
+        for name, value in (("reduce_only", "false"), ("limit_price", False), ("limit_price", ""), ("lots", 1.5)):
+            with self.subTest(name), self.assertRaisesRegex(ValueError, f"{name} must be"):
+                Order(**{**order, name: value})
+        with self.assertRaisesRegex(ValueError, "below_nonce must be"):
+            Cancel(**{**fields(VECTORS["cancels"][0]["cancel"]), "below_nonce": True})
