@@ -55,6 +55,8 @@ pub(crate) struct Plan {
     pub(crate) market: Option<MarketGenesis>,
     /// When rounds of randomness are due, if there are any.
     pub(crate) rounds: Option<Rounds>,
+    /// Whether validators listen for browsers. Version 0.1.0 reads no configuration that says so.
+    pub(crate) has_http: bool,
 }
 
 /// Rounds of randomness of which the first is due now.
@@ -163,8 +165,11 @@ impl Founding {
         taken: &[Listen],
     ) -> Result<(Self, KeyFacts), Failure> {
         let passphrase = directory.join("passphrase");
-        let seats = enrol(directory, identities, &passphrase, taken)
+        let mut seats = enrol(directory, identities, &passphrase, taken)
             .context("cannot lay out the key ceremony")?;
+        for seat in &mut seats {
+            seat.listen.http.take_if(|_| !plan.has_http);
+        }
         let (transcript, facts) = Box::pin(ceremony::run(&seats, &passphrase, shard)).await?;
         let mut rng = random::generator();
         let accounts: Vec<_> = (0..plan.accounts)
@@ -208,16 +213,11 @@ impl Founding {
             .collect();
         let mut validators = Vec::new();
         for seat in seats {
-            let mut listen = seat.listen;
-            if genesis.rounds.is_none() {
-                // Nobody asks there, and version 0.1.0 does not know it.
-                listen.http = None;
-            }
             let files = ValidatorFiles {
                 config: seat.directory.join("validator.toml"),
                 directory: seat.directory,
                 name: seat.name,
-                listen,
+                listen: seat.listen,
             };
             let config = Config {
                 shards: shards.to_vec(),

@@ -100,7 +100,7 @@ fn listen_http(config: &Path) -> SocketAddr {
 }
 
 /// Status and body of an answer to a browser.
-fn browse(address: SocketAddr, path: &str) -> (String, Vec<u8>) {
+pub(crate) fn browse(address: SocketAddr, path: &str) -> (String, Vec<u8>) {
     let mut stream = TcpStream::connect(address).unwrap();
     let request = format!("GET {path} HTTP/1.0\r\nhost: {address}\r\n\r\n");
     stream.write_all(request.as_bytes()).unwrap();

@@ -318,8 +318,8 @@ async fn what_a_devnet_prints_for_other_terminals_pays_and_verifies() {
     let mut story = BufReader::new(devnet.process.stderr.take().unwrap()).lines();
     let beginning = story.by_ref().map(Result::unwrap).take(60);
     let from_there = beginning.skip_while(|line| line != "for other terminals:");
-    let said: Vec<String> = from_there.skip(1).take(3).collect();
-    let [exports, payment, certificate] = <[String; 3]>::try_from(said).unwrap();
+    let said: Vec<String> = from_there.skip(1).take(4).collect();
+    let [exports, payment, certificate, http] = <[String; 4]>::try_from(said).unwrap();
     let typed = |line| crate::committee::typed(&exports, line);
     let paid = json(&typed(&payment));
     assert_eq!(
@@ -328,6 +328,9 @@ async fn what_a_devnet_prints_for_other_terminals_pays_and_verifies() {
     );
     assert_eq!(paid["fee"], serde_json::json!({ "asset": 0, "atoms": "1" }));
     assert_eq!(json(&typed(&certificate))["verified"], true);
+    let (_, http) = http.split_once("proofs from http://").unwrap();
+    let (status, _) = crate::beacon::browse(http.parse().unwrap(), "/proof/finality");
+    assert!(status.contains("200"), "{status}");
 
     // Its validators do not outlive a devnet that is killed.
     devnet.process.kill().unwrap();

@@ -73,6 +73,7 @@ pub(super) async fn run(args: &BenchBankArgs, json: bool) -> Result<(), Failure>
         config,
         market: None,
         rounds: None,
+        has_http: false,
     };
     let (directory, network) = lay_out("bank", args.keep, &plan).await?;
     let links = reroute(&network).await?;

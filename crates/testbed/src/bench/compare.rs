@@ -132,6 +132,7 @@ impl Networks {
             }
             let plan = Plan {
                 rounds: None,
+                has_http: false,
                 rules: RulesNumber::NEWEST,
                 validators: row.validators(),
                 wave,

@@ -71,6 +71,7 @@ pub(super) async fn run(args: &BenchFloodArgs, json: bool) -> Result<(), Failure
         config: Config::default(),
         market: None,
         rounds: None,
+        has_http: false,
     };
     let (_directory, network) = lay_out("flood", false, &plan).await?;
     for files in &network.validators {

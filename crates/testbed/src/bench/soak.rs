@@ -99,6 +99,7 @@ pub(super) async fn run(args: &BenchSoakArgs, json: bool) -> Result<(), Failure>
         },
         market: None,
         rounds: None,
+        has_http: false,
     };
     let (_directory, network) = lay_out("soak", false, &plan).await?;
     let mut committee = Committee::start(&network).await?;

@@ -76,6 +76,7 @@ pub(super) async fn run(args: &BenchSyncArgs, json: bool) -> Result<(), Failure>
         config: Config::default(),
         market: None,
         rounds: None,
+        has_http: false,
     };
     let (_directory, network) = lay_out("sync", false, &plan).await?;
     join_early(&network, args.behind)?;

@@ -62,6 +62,7 @@ pub(super) async fn run(args: BenchArgs, json: bool) -> Result<(), Failure> {
         config: Config::default(),
         market: None,
         rounds: None,
+        has_http: false,
     };
     let (_directory, network) = lay_out("bench", false, &plan).await?;
     if args.trace {

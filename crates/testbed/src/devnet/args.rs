@@ -110,6 +110,7 @@ impl DevnetArgs {
             config: self.config(),
             market: None,
             rounds: may_have_rounds.then(rounds_from_now),
+            has_http: rules != RulesNumber::FIRST,
         }
     }
 

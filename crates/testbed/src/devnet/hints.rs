@@ -32,7 +32,7 @@ pub(super) async fn until_they_work(committees: &mut [Committee]) -> Result<(), 
     Ok(())
 }
 
-/// What can be tried on a chain, each on an indented line.
+/// What can be tried on a chain, each on an indented line, and where programs ask it.
 pub(super) fn commands(network: &Network) -> String {
     let mut lines = vec![exports(network)];
     match network.genesis.execution {
@@ -41,7 +41,9 @@ pub(super) fn commands(network: &Network) -> String {
         Execution::Opaque | Execution::Beacon => {}
     }
     lines.push(certificate(network));
-    format!("  {}", lines.join("\n  "))
+    let http = network.validators[0].listen.http;
+    let http = http.map(|http| format!("\nJavaScript and Python fetch proofs from http://{http}"));
+    format!("  {}{}", lines.join("\n  "), http.unwrap_or_default())
 }
 
 /// Has commands be found, and talk to a chain: to its first validator, which a devnet neither replaces nor loses.

@@ -77,6 +77,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
         config: args.config(),
         market: Some(synthetic::genesis(&cast, span)),
         rounds: None,
+        has_http: true,
     };
     tell!("{DEVNET_KEYS}\n{MARKET_KEYS}");
     let (network, key) = Box::pin(Network::create(directory.path(), &plan)).await?;

@@ -77,6 +77,7 @@ pub(super) async fn run(args: &DevnetArgs, json: bool) -> Result<(), Failure> {
         config: args.config(),
         market: Some(exchange.genesis(span)),
         rounds: None,
+        has_http: true,
     };
     tell!("{DEVNET_KEYS}");
     let (network, key, others) = lay_out(directory.path(), &plan, args.lose.is_some()).await?;
