@@ -58,7 +58,9 @@ pub(crate) use ethereum::{
 };
 pub(crate) use explore::ExploreArgs;
 pub(crate) use genesis::{GenesisCommand, GenesisNewArgs};
-pub(crate) use keys::{NewPassphraseArgs, PASSPHRASE, PassphraseArgs, ScryptArgs};
+pub(crate) use keys::{
+    KeysCommand, NewKeyArgs, NewPassphraseArgs, PASSPHRASE, PassphraseArgs, ScryptArgs,
+};
 pub(crate) use margin::{MarginCommand, MarginExplainArgs, MarginSubject};
 pub(crate) use proof::{ProofCommand, ProofGetArgs, ProofSubject};
 pub(crate) use randomness::RandomnessCommand;
@@ -292,30 +294,6 @@ pub(crate) struct DoctorArgs {
     /// The configuration file.
     #[arg(long, value_name = "FILE", default_value = "validator.toml")]
     pub(crate) config: PathBuf,
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum KeysCommand {
-    /// Makes a key, encrypted: a validator's identity, or what owns a wallet's accounts.
-    New {
-        /// An existing directory, for DIR/identity.json; or a new file there, such as wallet.json.
-        #[arg(long, value_name = "DIR")]
-        out: PathBuf,
-        #[command(flatten)]
-        passphrase: PassphraseArgs,
-        #[command(flatten)]
-        scrypt: ScryptArgs,
-    },
-    /// Shows the public key of a key store, and the payee that its owner gives to payers; needs no passphrase.
-    Show {
-        /// The key store.
-        file: PathBuf,
-        /// The sub-account whose id and payee are shown.
-        #[arg(long, default_value_t = 0)]
-        sub: u32,
-    },
-    /// Puts another passphrase on key stores, or on all of a stopped validator's. If it is interrupted, run it again.
-    Passphrase(NewPassphraseArgs),
 }
 
 #[derive(Debug, Subcommand)]

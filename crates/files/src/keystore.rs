@@ -35,6 +35,7 @@ mod error;
 mod passphrase;
 mod sealing;
 mod secret_file;
+mod seed;
 
 use std::fmt;
 use std::path::Path;
@@ -52,6 +53,7 @@ pub use document::MalformedKeystore;
 pub use error::KeystoreError;
 pub use passphrase::{PASSPHRASE_CREDENTIAL, PASSPHRASE_FILE_VARIABLE, Passphrase};
 pub use sealing::{SEALING_SUFFIX, copy_beside, erase, is_erased, rotate};
+pub use seed::read_seed;
 
 use document::Document;
 use sealing::SealingKey;

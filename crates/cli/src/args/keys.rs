@@ -1,14 +1,53 @@
-//! How commands are given what opens and seals key stores.
+//! Arguments of `quorate keys`, and how all commands are given what opens and seals key stores.
 
 use std::path::{Path, PathBuf};
 
-use clap::Args;
+use clap::{Args, Subcommand};
 use quorate_files::keystore::{
     KeystoreError, PASSPHRASE_FILE_VARIABLE, Passphrase, SCRYPT_LOG2_DEFAULT, ScryptCost,
 };
+use quorate_light::Payee;
 
 /// A passphrase's file beside the key stores that it opens, as `ceremony enrol` makes it.
 pub(crate) const PASSPHRASE: &str = "passphrase";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum KeysCommand {
+    /// Makes a key, encrypted: a validator's identity, or what owns a wallet's accounts.
+    New(NewKeyArgs),
+    /// Encrypts a key that another program has made, such as a wallet in JavaScript or Python, so that commands can sign with it.
+    Import {
+        /// File with the secret Ed25519 seed as 64 hexadecimal digits, mode 0600; or /dev/stdin, for a pipe. It is not removed.
+        #[arg(value_name = "SEED_FILE")]
+        seed: PathBuf,
+        /// A payee of that key, as the other program shows it. Any 64 digits are some key: nothing is written if they are another.
+        #[arg(long)]
+        payee: Payee,
+        #[command(flatten)]
+        store: NewKeyArgs,
+    },
+    /// Shows the public key of a key store, and the payee that its owner gives to payers; needs no passphrase.
+    Show {
+        /// The key store.
+        file: PathBuf,
+        /// The sub-account whose id and payee are shown.
+        #[arg(long, default_value_t = 0)]
+        sub: u32,
+    },
+    /// Puts another passphrase on key stores, or on all of a stopped validator's. If it is interrupted, run it again.
+    Passphrase(NewPassphraseArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NewKeyArgs {
+    /// An existing directory, for DIR/identity.json; or a new file there, such as wallet.json.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: PathBuf,
+    #[command(flatten)]
+    pub(crate) passphrase: PassphraseArgs,
+    #[command(flatten)]
+    pub(crate) scrypt: ScryptArgs,
+}
 
 #[derive(Debug, Args)]
 pub(crate) struct PassphraseArgs {

@@ -2,18 +2,18 @@
 
 mod passphrase;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, shell};
 use quorate_crypto::IdentitySecret;
-use quorate_files::keystore::{KeyKind, Keystore, KeystoreError, PublicKey};
+use quorate_files::keystore::{KeyKind, Keystore, KeystoreError, PublicKey, read_seed};
 use quorate_light::Payee;
 use quorate_node::random;
 use serde::Serialize;
 
-use crate::args::{KeysCommand, PASSPHRASE};
+use crate::args::{KeysCommand, NewKeyArgs, PASSPHRASE};
 
 #[derive(Serialize)]
 struct Shown {
@@ -33,43 +33,29 @@ struct Shown {
 
 pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
     let (file, public, sub) = match command {
-        KeysCommand::New {
-            out,
-            passphrase,
-            scrypt,
+        KeysCommand::New(args) => {
+            let secret = IdentitySecret::generate(&mut random::generator());
+            let public = PublicKey::Identity(secret.public());
+            (store(&secret, &args)?, public, 0)
+        }
+        KeysCommand::Import {
+            seed,
+            payee,
+            store: args,
         } => {
-            let names_file = !out.is_dir() && out.extension().is_some_and(|end| end == "json");
-            let (directory, file) = match out.parent() {
-                Some(parent) if names_file => (Path::new(".").join(parent), out.clone()),
-                _ => (out.clone(), out.join("identity.json")),
-            };
-            if !directory.is_dir() {
-                let (out, quoted) = (directory.display(), shell::quoted(&directory));
-                let error =
-                    anyhow!("there is no directory {out}: create it first (mkdir -p {quoted})");
+            let secret = read_seed(&seed).or_fail(Kind::File)?;
+            if secret.public() != payee.owner {
+                let error = anyhow!(
+                    "what {} has is not the secret key of that payee: it is another key, a public one, or mistyped",
+                    seed.display()
+                );
                 return Err(Failure::new(Kind::File, error));
             }
-            let opened = passphrase.open().or_fail(Kind::File);
-            let passphrase = opened.map_err(|failure| match passphrase.file() {
-                Some(file) if !file.exists() => failure.advise(format!(
-                    "Write a passphrase there first, or draw one:\n  {}",
-                    drawing(file)
-                )),
-                None if matches!(failure.cause(), Some(KeystoreError::NoPassphrase)) => {
-                    let file = Path::new(PASSPHRASE);
-                    let draw = match file.exists() {
-                        true => String::new(),
-                        false => format!("Draw one:\n  {}\n", drawing(file)),
-                    };
-                    failure.advise(format!("{draw}Name it: --passphrase-file {PASSPHRASE}"))
-                }
-                _ => failure,
-            })?;
-            let mut rng = random::generator();
-            let secret = IdentitySecret::generate(&mut rng);
-            let keystore = Keystore::seal_identity(&secret, &passphrase, scrypt.cost(), &mut rng);
-            keystore.write_new(&file).or_fail(Kind::File)?;
-            (file, keystore.public(), 0)
+            (
+                store(&secret, &args)?,
+                PublicKey::Identity(payee.owner),
+                payee.sub,
+            )
         }
         KeysCommand::Show { file, sub } => {
             let public = Keystore::read(&file).or_fail(Kind::File)?.public();
@@ -108,6 +94,45 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
         text
     })?;
     Ok(())
+}
+
+/// Writes a new key store, and says where.
+fn store(secret: &IdentitySecret, args: &NewKeyArgs) -> Result<PathBuf, Failure> {
+    let NewKeyArgs {
+        out,
+        passphrase,
+        scrypt,
+    } = args;
+    let names_file = !out.is_dir() && out.extension().is_some_and(|end| end == "json");
+    let (directory, file) = match out.parent() {
+        Some(parent) if names_file => (Path::new(".").join(parent), out.clone()),
+        _ => (out.clone(), out.join("identity.json")),
+    };
+    if !directory.is_dir() {
+        let (out, quoted) = (directory.display(), shell::quoted(&directory));
+        let error = anyhow!("there is no directory {out}: create it first (mkdir -p {quoted})");
+        return Err(Failure::new(Kind::File, error));
+    }
+    let opened = passphrase.open().or_fail(Kind::File);
+    let passphrase = opened.map_err(|failure| match passphrase.file() {
+        Some(file) if !file.exists() => failure.advise(format!(
+            "Write a passphrase there first, or draw one:\n  {}",
+            drawing(file)
+        )),
+        None if matches!(failure.cause(), Some(KeystoreError::NoPassphrase)) => {
+            let file = Path::new(PASSPHRASE);
+            let draw = match file.exists() {
+                true => String::new(),
+                false => format!("Draw one:\n  {}\n", drawing(file)),
+            };
+            failure.advise(format!("{draw}Name it: --passphrase-file {PASSPHRASE}"))
+        }
+        _ => failure,
+    })?;
+    let mut rng = random::generator();
+    let keystore = Keystore::seal_identity(secret, &passphrase, scrypt.cost(), &mut rng);
+    keystore.write_new(&file).or_fail(Kind::File)?;
+    Ok(file)
 }
 
 /// A command that writes a random passphrase into a file.

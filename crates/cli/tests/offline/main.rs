@@ -7,6 +7,7 @@ mod certificate;
 mod config;
 mod files;
 mod genesis;
+mod import;
 #[path = "../ceremony/kept.rs"]
 mod kept;
 mod laid_out;

@@ -116,6 +116,15 @@ pub enum KeystoreError {
         /// The passphrase file.
         path: PathBuf,
     },
+    /// The file has no secret key to import.
+    #[error(
+        "{} has no secret key: 64 hexadecimal digits belong there, as UTF-8 text, without 0x or anything else",
+        path.display()
+    )]
+    NoSeed {
+        /// The file.
+        path: PathBuf,
+    },
     /// The key store has no sealing key: it can be removed, but not erased.
     #[error(
         "{} has no sealing key, so nothing can be destroyed that would make copies of it useless: overwrite and \
