@@ -376,7 +376,7 @@ impl Admission {
                 (asset, amount)
             }
             Body::SubmitAtomic { .. } | Body::CancelAtomic { .. } => {
-                self.judge_atomic(content)?;
+                self.judge_atomic(content, signer, fee)?;
                 (rules.fee_asset(), 0)
             }
         };
@@ -401,8 +401,14 @@ impl Admission {
         sealed.unwrap_or_default().max(self.first_epoch)
     }
 
-    /// Refuses an atomic transaction, or its cancel, that this shard would refuse, and one whose debits here are not covered now.
-    fn judge_atomic(&self, content: &Content) -> Result<(), RejectCode> {
+    /// Refuses an atomic transaction, or its cancel, that this shard would refuse, and one whose debits here are not covered now,
+    /// once `signer` has paid the fee.
+    fn judge_atomic(
+        &self,
+        content: &Content,
+        signer: AccountId,
+        fee: u128,
+    ) -> Result<(), RejectCode> {
         let rules = self.snapshot.rules();
         let own = rules.shard();
         let (transaction, submitted) = match content {
@@ -433,7 +439,9 @@ impl Admission {
         for leg in part.map_or(&[][..], |part| part.debits.as_slice()) {
             let account = self.snapshot.account(&leg.account());
             let account = account.ok_or(RejectCode::NoAccount)?;
-            if account.free_of(leg.asset) < leg.amount {
+            let pays_fee = leg.account() == signer && leg.asset == rules.fee_asset();
+            let fee = if pays_fee { fee } else { 0 };
+            if account.free_of(leg.asset).saturating_sub(fee) < leg.amount {
                 return Err(RejectCode::InsufficientFree);
             }
         }

@@ -13,7 +13,7 @@ use quorate_types::{
 
 use super::captured::under;
 use super::{ONE, Shard, TWO, admission, send, settle, shards, shards_with};
-use crate::support::{FEE, GOLD, Person, creation, transaction};
+use crate::support::{FEE, FEES, GOLD, Person, creation, transaction};
 
 fn owner(seed: u8) -> IdentitySecret {
     IdentitySecret::from_bytes(&[seed; 32])
@@ -212,6 +212,33 @@ fn atomic_transactions_that_cannot_be_are_refused() {
     assert_eq!(one.held(&alice), 0);
     let id = swap(&one, (1, 2), 2_000, 5).id();
     assert_eq!(one.status(TWO, id), Some(AtomicStatus::Refused));
+}
+
+#[test]
+fn what_its_own_fee_would_make_abort_is_not_admitted() {
+    let (alice, bob) = (Person::new(1), Person::new(2));
+    // Whether it is admitted, and whether it is held and what is left if it is executed.
+    let offer = |amount| {
+        let (mut one, _) = shards(&[&alice], &[&bob]);
+        let mut paid = swap(&one, (1, 2), amount, 5).transaction;
+        paid.participants[0].debits[0].asset = FEES;
+        paid.participants[1].credits[0].asset = FEES;
+        let paid = sign(paid, &[1, 2]);
+        let signed = submit(&one, &alice, &paid, 0);
+        let admitted = admission(&one).admit(signed.clone(), Round(0)).map(drop);
+        assert_eq!(one.run(&[signed]), [None]);
+        let left = one
+            .ledger
+            .snapshot()
+            .account(&alice.id)
+            .unwrap()
+            .free_of(FEES);
+        (admitted, one.status(TWO, paid.id()).unwrap(), left)
+    };
+    let most = 1 + offer(1).2;
+    assert_eq!(offer(most), (Ok(()), AtomicStatus::Held, 0));
+    let short = Err(AdmissionError::Rejected(RejectCode::InsufficientFree));
+    assert_eq!(offer(most + 1), (short, AtomicStatus::Refused, most));
 }
 
 #[test]
