@@ -33,6 +33,10 @@ use crate::commands::transaction::{self, Order};
 use file::{File, is_decided_by_market};
 use shown::{Shown, Standing};
 
+/// Why a rejection is no reason to sign anew.
+const UNDECIDED: &str = "This decides nothing: until the file expires or is cancelled, whoever has the signatures can hand it in. \
+    Where you can, mend the cause and hand in the same file: if you sign another one, both may happen.";
+
 pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
     match command {
         AtomicCommand::Sign {
@@ -55,7 +59,11 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
                 return Err(Failure::new(Kind::Usage, error));
             }
             let signature = sign(&owner, &transaction);
-            let shown = Shown::new(&transaction, &network).signed(&owner.public(), &signature);
+            let shown = Shown::new(&transaction, &network).signed(
+                &transaction,
+                &owner.public(),
+                &signature,
+            );
             output::print(json, &shown, Shown::text)?;
             Ok(())
         }
@@ -201,7 +209,10 @@ async fn submit(
             )
         });
     }
-    handed?;
+    handed.map_err(|failure| match failure.kind() {
+        Kind::Rejected => failure.advise_too(UNDECIDED),
+        _ => failure,
+    })?;
     let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
     let files = [genesis.as_os_str(), handing.file.as_os_str()];
     let show = shell::command(show.into_iter().chain(files));

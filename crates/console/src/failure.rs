@@ -88,6 +88,14 @@ impl Failure {
         }
     }
 
+    /// The same failure, with more advice below what it has.
+    #[must_use]
+    pub fn advise_too(self, more: &str) -> Self {
+        let lines: Vec<&str> = self.advice.as_deref().into_iter().chain([more]).collect();
+        let advice = lines.join("\n");
+        self.advise(advice)
+    }
+
     /// The same failure, with what `--json` prints of it.
     #[must_use]
     pub fn with_facts(self, facts: serde_json::Value) -> Self {

@@ -27,7 +27,7 @@ pub(crate) enum TransactionCommand {
         #[arg(long, value_parser = atoms)]
         amount: u128,
         /// The shard of the receiving account, if it is another one than the payer's.
-        #[arg(long, value_name = "SHARD", conflicts_with = "to_new", value_parser = shard_id)]
+        #[arg(long, value_name = "SHARD", value_parser = shard_id)]
         to_shard: Option<ShardId>,
         /// Put it behind the account's positions, if that shard is a market: one payment answers a margin call.
         #[arg(long, requires = "to_shard")]

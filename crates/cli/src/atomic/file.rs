@@ -9,7 +9,7 @@ use quorate_crossing::{
 };
 use quorate_settlement::{Joint, JointBody, Leg};
 use quorate_types::{
-    AssetId, Encode, Epoch, IdentityKey, InstrumentId, Network as Shards, ShardId,
+    AccountId, AssetId, Encode, Epoch, IdentityKey, InstrumentId, Network as Shards, ShardId,
 };
 use serde::Deserialize;
 
@@ -36,7 +36,7 @@ pub(super) struct File {
     novate: Option<Novate>,
 }
 
-/// `owner` may be `KEY` or `KEY:SUB`.
+/// `owner` is a payee, `KEY` or `KEY:SUB`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Pays {
@@ -96,6 +96,17 @@ pub(super) fn is_decided_by_market(transaction: &AtomicTransaction, network: &Sh
     markets.any(|market| market == transaction.decider)
 }
 
+/// The accounts that the file shows to be an owner's: the first, and those that pay or trade.
+pub(super) fn accounts_of(transaction: &AtomicTransaction, owner: &IdentityKey) -> Vec<AccountId> {
+    let pay = transaction.participants.iter().flat_map(|it| &it.debits);
+    let trade = transaction.operation.iter().flat_map(|it| &it.parties);
+    let named = (pay.map(|it| (it.owner, it.sub))).chain(trade.map(|it| (it.owner, it.sub)));
+    let subs = named.filter(|(of, _)| of == owner).map(|(_, sub)| sub);
+    subs.chain([0])
+        .map(|sub| AccountId::derive(owner, sub))
+        .collect()
+}
+
 impl File {
     /// The transaction that the file describes.
     pub(super) fn transaction(&self, network: &Shards) -> anyhow::Result<AtomicTransaction> {
@@ -127,8 +138,7 @@ impl File {
         for CreditLeg { account, .. } in parts.flat_map(|part| &part.credits) {
             ensure!(
                 !owners.contains(&IdentityKey(account.0)),
-                "{account} stands both for an owner and for an account. Of what `quorate keys show` prints, [[gets]] takes the `account`, and \
-                 `owner` and `owners` take the `public key`"
+                "{account} stands both for an owner and for an account. Write the `payee` that `quorate keys show` prints, in both places"
             );
         }
         Ok(transaction)

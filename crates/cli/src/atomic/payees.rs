@@ -5,14 +5,17 @@ use std::path::Path;
 use anyhow::anyhow;
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind};
+use quorate_console::tell;
 use quorate_console::trust::Trust;
-use quorate_crossing::{AtomicTransaction, DebitLeg, Party};
+use quorate_crossing::AtomicTransaction;
 use quorate_types::{AccountId, ShardId};
 
+use super::file::accounts_of;
 use crate::args::AtomicPayees;
 use crate::commands::account::{meant_by_key, read_free};
 
-/// Requires that all who get something and do not sign have an open account there. `own` is the shard of `--endpoint`, and that.
+/// Requires that all who get something and do not sign have an open account there, and warns of those who sign and have none.
+/// `own` is the shard of `--endpoint`, and that.
 pub(super) async fn require_open(
     transaction: &AtomicTransaction,
     args: &AtomicPayees,
@@ -22,10 +25,23 @@ pub(super) async fn require_open(
     if args.unopened {
         return Ok(());
     }
-    for (shard, account) in strangers(transaction) {
+    let owners = transaction.owners();
+    let of_signers: Vec<AccountId> = (owners.iter())
+        .flat_map(|owner| accounts_of(transaction, owner))
+        .collect();
+    let credits = transaction.participants.iter().flat_map(|part| {
+        let credits = part.credits.iter();
+        credits.map(|credit| (part.shard, credit.account))
+    });
+    for (shard, account) in credits {
+        // Who signs can open the account at any time.
+        let signs = of_signers.contains(&account);
         let given = args.shards.iter().map(|(shard, url)| (*shard, &url[..]));
         let mut endpoints = [own].into_iter().chain(given);
         let Some((_, endpoint)) = endpoints.find(|(of, _)| *of == shard) else {
+            if signs {
+                continue;
+            }
             let error =
                 anyhow!("{account} gets something on shard {shard}, and may have no account there");
             let advice = format!("--shard {shard}=URL names a validator to ask.");
@@ -40,12 +56,18 @@ pub(super) async fn require_open(
         if read_free(&client, &trust, &account).await?.0.is_some() {
             continue;
         }
+        if signs {
+            tell!(
+                "warning: {account} gets something on shard {shard}, and has no account there: it is kept until that is opened"
+            );
+            continue;
+        }
         let owned = meant_by_key(account);
         let advice = match read_free(&client, &trust, &owned).await? {
             (Some(_), _) => {
                 format!("That is the public key of an owner: its first account is {owned}.")
             }
-            (None, _) => "Compare it with the `account` that its owner names.".to_owned(),
+            (None, _) => "Compare it with the `payee` that its owner names.".to_owned(),
         };
         let error = anyhow!("{account} gets something on shard {shard}, and has no account there");
         return Err(refused(error, &advice));
@@ -57,22 +79,4 @@ fn refused(error: anyhow::Error, advice: &str) -> Failure {
     Failure::new(Kind::Usage, error).advise(format!(
         "Nothing is handed in. {advice}\n--unopened pays all the same: it never comes back, and is lost if the id is wrong."
     ))
-}
-
-/// The accounts that get something and are not known to be of those who sign, who can open theirs at any time.
-fn strangers(transaction: &AtomicTransaction) -> Vec<(ShardId, AccountId)> {
-    let parts = &transaction.participants;
-    let pay = parts.iter().flat_map(|part| &part.debits);
-    let trade = transaction.operation.iter().flat_map(|it| &it.parties);
-    let owners = transaction.owners();
-    let known: Vec<AccountId> = (owners.iter().map(|owner| AccountId::derive(owner, 0)))
-        .chain(pay.map(DebitLeg::account))
-        .chain(trade.map(Party::account))
-        .collect();
-    let get = parts.iter().flat_map(|part| {
-        let credits = part.credits.iter();
-        credits.map(|credit| (part.shard, credit.account))
-    });
-    get.filter(|(_, account)| !known.contains(account))
-        .collect()
 }

@@ -6,7 +6,7 @@ use quorate_settlement::{Joint, JointBody, Leg};
 use quorate_types::{Decode, Epoch, IdentityKey, IdentitySignature, Network, ShardId};
 use serde::Serialize;
 
-use super::file::is_decided_by_market;
+use super::file::{accounts_of, is_decided_by_market};
 
 /// An atomic transaction, as `quorate atomic` prints it.
 #[derive(Serialize)]
@@ -36,6 +36,9 @@ struct ShownLeg {
     account: String,
     asset: u32,
     atoms: String,
+    /// Whether the account is known to be of whoever signs.
+    #[serde(skip)]
+    is_own: bool,
 }
 
 /// What two accounts do on the market that decides.
@@ -132,6 +135,7 @@ impl Shown {
                     account: account.to_hex(),
                     asset: asset.0,
                     atoms: u128::to_string(&amount),
+                    is_own: false,
                 }
             };
             let debits = part.debits.iter();
@@ -155,7 +159,16 @@ impl Shown {
         }
     }
 
-    pub(super) fn signed(self, owner: &IdentityKey, signature: &IdentitySignature) -> Self {
+    pub(super) fn signed(
+        mut self,
+        transaction: &AtomicTransaction,
+        owner: &IdentityKey,
+        signature: &IdentitySignature,
+    ) -> Self {
+        let own = accounts_of(transaction, owner);
+        for leg in self.pays.iter_mut().chain(&mut self.gets) {
+            leg.is_own = own.iter().any(|account| account.to_hex() == leg.account);
+        }
         Self {
             signature: Some(format!("{owner}:{signature}")),
             ..self
@@ -181,9 +194,11 @@ impl Shown {
                     account,
                     asset,
                     atoms,
+                    is_own,
                 } = leg;
+                let whose = if *is_own { " (your account)" } else { "" };
                 text.push_str(&format!(
-                    "{does:<12} {account} on shard {shard}: {atoms} atoms of asset {asset}\n"
+                    "{does:<12} {account} on shard {shard}: {atoms} atoms of asset {asset}{whose}\n"
                 ));
             }
         }

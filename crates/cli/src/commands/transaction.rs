@@ -251,6 +251,11 @@ pub(crate) async fn run(
                     abroad: to_shard,
                     post,
                 },
+                (_, Some(_)) if to_shard.is_some() => {
+                    let error = anyhow!("no payment opens an account on another shard");
+                    let advice = "Its owner opens it there (quorate tx create-account), or a payment on that shard does. Then pay with --to in place of --to-new.";
+                    return Err(Failure::new(Kind::Usage, error).advise(advice.to_owned()));
+                }
                 (_, Some(Payee { owner, sub })) => Order::PayNew {
                     owner,
                     sub,
@@ -375,6 +380,18 @@ pub(crate) async fn carry_out(
         shown.arrived = Some(arrived?);
     }
     print(&shown, json)?;
+    if let (
+        Order::Pay {
+            abroad: Some(shard),
+            ..
+        },
+        None,
+    ) = (order, follow)
+    {
+        tell!(
+            "It comes back if shard {shard} has no such account. --follow URL waits until it has arrived; add it only with --sequence {sequence}, or you pay again."
+        );
+    }
     if shown.arrived.is_some_and(|arrived| !arrived.exists) {
         let error = anyhow!("there is no such account on the other shard: the payment goes back");
         let advice = format!(
@@ -481,7 +498,9 @@ async fn show(
         }
         None => shown.status = "pending",
     }
-    output::print(json, &shown, text)?;
+    let caveat = ShownDelta::caveat(&shown.deltas);
+    let caveat = caveat.map_or_else(String::new, |note| format!("mind         {note}\n"));
+    output::print(json, &shown, |shown| text(shown) + &caveat)?;
     Ok(())
 }
 

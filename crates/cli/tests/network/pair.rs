@@ -7,6 +7,7 @@ use quorate_crypto::IdentitySecret;
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, Passphrase};
+use quorate_light::Payee;
 use quorate_types::{AccountId, Genesis};
 use serde_json::Value;
 
@@ -139,8 +140,8 @@ impl Drop for Relay {
 pub(crate) fn write_swap(one: &Shard, two: &Shard) -> String {
     let mut text = include_str!("../../../../docs/examples/swap.toml").to_owned();
     for (name, shard) in [("ADA", one), ("BEN", two)] {
-        text = text.replace(&format!("{name}-KEY"), &shard.owner.public().to_hex());
-        text = text.replace(&format!("{name}-ACCOUNT"), &shard.account().to_hex());
+        let (owner, sub) = (shard.owner.public(), 0);
+        text = text.replace(&format!("{name}-PAYEE"), &Payee { owner, sub }.to_string());
     }
     let file = one.committee.path("swap.toml");
     std::fs::write(&file, text).unwrap();

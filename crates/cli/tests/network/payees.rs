@@ -34,6 +34,9 @@ async fn a_payee_who_does_not_sign_must_have_an_open_account() {
         &[&ask],
         (2, &format!("its first account is {open}")),
     );
+    let elsewhere = one.account().to_hex();
+    submit(&open, &[&ask, "--max-fee=0"], (10, "This decides nothing"));
+    submit(&elsewhere, &[&ask], (0, "is kept until that is opened"));
     submit(&open, &[&ask], (0, "It is handed in"));
     submit(&wrong, &["--unopened"], (0, "It is handed in"));
 

@@ -255,6 +255,12 @@ fn amounts_and_owners_get_their_reason() {
     ];
     desk.run(&[&pay[..], &["2.5"]].concat())
         .fails(2, &["2.5 are 2500000"]);
+    let shown = desk
+        .run(&["keys", "show", "keys/identity.json", "--json"])
+        .json();
+    let new = ["--to-new", shown["payee"].as_str().unwrap()];
+    desk.run(&[&pay[..4], &new, &["--amount=1", "--to-shard=2"]].concat())
+        .fails(2, &["Its owner opens it there"]);
     let reason = "not the `account`";
     desk.run(&["account", "id", &"0".repeat(64)])
         .fails(2, &[reason]);

@@ -31,7 +31,8 @@ pub struct DevnetArgs {
     /// Where to put keys, configurations and stores; kept afterwards. Without it, a temporary directory.
     #[arg(long, value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
-    /// Transfers a second to offer; 0 for none. With several shards: to each, and a tenth as many between them.
+    /// Transfers a second to offer; 0 for none. With several shards: to each, a tenth as many, rounded up, to its neighbour, and
+    /// atomic transactions besides.
     #[arg(long, value_name = "TPS", default_value_t = 200)]
     pub(crate) load: u64,
     /// How many accounts to fund.

@@ -167,3 +167,20 @@ fn what_a_shard_does_not_know_may_have_happened() {
         assert!(shown.text().contains(text), "{}", shown.text());
     }
 }
+
+#[test]
+fn a_signer_is_shown_which_payments_are_its_own() {
+    let transaction = read(EXAMPLE).unwrap();
+    let [ada, ben] = &transaction.operation.as_ref().unwrap().parties;
+    for (party, count) in [(ada, 2), (ben, 1)] {
+        let signature = quorate_types::IdentitySignature([0; 64]);
+        let shown = Shown::new(&transaction, &network());
+        let text = shown.signed(&transaction, &party.owner, &signature).text();
+        let own: Vec<&str> = text
+            .lines()
+            .filter(|it| it.ends_with("(your account)"))
+            .collect();
+        assert_eq!(own.len(), count, "{text}");
+        assert!(own.iter().all(|it| it.contains(&party.account().to_hex())));
+    }
+}

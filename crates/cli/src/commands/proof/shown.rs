@@ -208,6 +208,7 @@ impl ShownClaim {
                     lines.push(("mind", note.into()));
                 }
                 lines.extend(deltas.iter().map(|delta| ("changed", delta.text())));
+                lines.extend(ShownDelta::caveat(deltas).map(|note| ("mind", note.into())));
                 let events = events.iter().filter_map(ShownEvent::line);
                 lines.extend(events.map(|event| ("event", event)));
                 lines.extend(withdrawal.iter().map(|it| ("withdrawal", it.text())));
@@ -249,7 +250,9 @@ fn text(shown: &Shown) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_types::{AccountId, AssetId, Hash32, MarketEvent, RejectCode, TransactionId};
+    use quorate_types::{
+        AccountId, AssetId, Delta, Hash32, MarketEvent, RejectCode, TransactionId,
+    };
 
     use super::*;
 
@@ -277,6 +280,27 @@ mod tests {
             { "kind": "refused", "order": order, "lots": 4, "code": 5001, "reason": "OrderExpired" },
         ]);
         assert_eq!(serde_json::json!(claim)["events"], expected);
+    }
+
+    #[test]
+    fn a_receipt_that_only_takes_money_is_not_shown_as_a_payment() {
+        let is_doubted = |changes: &[i128]| {
+            let (account, asset) = (AccountId([1; 32]), AssetId(0));
+            let deltas = changes.iter().map(|&change| Delta {
+                account,
+                asset,
+                change,
+            });
+            let claim = ShownClaim::receipt(&Receipt {
+                transaction: TransactionId([2; 32]),
+                outcome: Outcome::Applied {
+                    deltas: deltas.collect(),
+                },
+            });
+            claim.lines().iter().any(|(name, _)| *name == "mind")
+        };
+        assert!(is_doubted(&[-32]));
+        assert!(!is_doubted(&[-32, 31]) && !is_doubted(&[]));
     }
 
     #[test]

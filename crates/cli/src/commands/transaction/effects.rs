@@ -48,6 +48,14 @@ impl ShownDelta {
         }
     }
 
+    /// What a receipt leaves open that takes money and gives none.
+    pub(crate) fn caveat(deltas: &[Self]) -> Option<&'static str> {
+        let takes = |delta: &Self| delta.balance.is_none() && delta.atoms.starts_with('-');
+        (!deltas.is_empty() && deltas.iter().all(takes)).then_some(
+            "this shows nobody paid: what goes to another shard may come back, and an atomic transaction may abort",
+        )
+    }
+
     pub(crate) fn text(&self) -> String {
         let Self {
             account,

@@ -93,9 +93,15 @@ pub(super) async fn explain(
     };
     if absent(from).await {
         let open = open_command(from_key, signing, client.endpoint());
+        let advice = match trust.key.shard() {
+            ShardId(0) => format!("Open it:\n  {open}"),
+            shard => format!(
+                "If its money is on another shard than {shard}, give that one's --endpoint and --genesis. To open it here:\n  {open}"
+            ),
+        };
         return failure
             .context(format!("the paying account {from} does not exist yet"))
-            .advise(format!("Open it:\n  {open}"));
+            .advise(advice);
     }
     let Some(to) = to else { return failure };
     match (body, absent(&to).await) {
