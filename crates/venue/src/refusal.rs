@@ -61,10 +61,14 @@ pub enum Refusal {
 fn of_order(code: RejectCode) -> String {
     match code {
         RejectCode::KeyScope => "the order is signed for another venue".into(),
-        RejectCode::OrderExpired => "the order has expired, or does within 5 s".into(),
-        RejectCode::BudgetExceeded => "the account has no line of credit with this venue, has revoked it, or too little of it is left: \
-                                       `quorate margin grant`".into(),
-        RejectCode::FeeCap => "the market's fee is above what the order allows".into(),
+        RejectCode::OrderExpired => "the order has expired, or does within 5 s: its expiry counts milliseconds since 1970".into(),
+        RejectCode::BudgetExceeded => "the account has no line of credit with this venue, has revoked it, or too little of it is left, \
+                                       also to close a position: `quorate margin grant`, and docs/venues.md on a line that is used up".into(),
+        RejectCode::FeeCap => "the market's fee is above what the order allows: `quorate market show` has it".into(),
+        RejectCode::Tick => "the price, which counts 1e-8 of the quote asset, is not a whole number of ticks".into(),
+        RejectCode::ReduceOnly => "the order may only reduce a position, and there is none on the other side, or a smaller one".into(),
+        RejectCode::OrderCancelled => "the account has cancelled all orders below a nonce on the chain, and this is one: later orders need higher nonces".into(),
+        RejectCode::NotRiskReducing => "the account is short of margin, and this fill would not make that better: `quorate margin explain`, then `margin post`".into(),
         code => code.to_string(),
     }
 }

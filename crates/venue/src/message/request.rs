@@ -212,7 +212,10 @@ fn read(method: &str, value: Value) -> Result<Request, Refusal> {
             Request::Login(order(&params.order)?)
         }
         "order" => {
-            let params: OrderParams = params(value, "params: order, post_only, immediate")?;
+            let params: OrderParams = params(
+                value,
+                "params: order, in hexadecimal; post_only and immediate, true or false; and nothing else",
+            )?;
             let order = order(&params.order)?;
             let manner = match (params.post_only, params.immediate) {
                 (false, false) => Manner::Limit,
