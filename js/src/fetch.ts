@@ -80,7 +80,7 @@ export async function fetchProof(url: string | URL, subject: Subject, options: F
   const entry = new Reader(key);
   entry.take(KEY_AT);
   if (entry.small(4) !== shard || entry.big(8) !== epoch) {
-    throw new FetchError(503, `the beacon has not recorded the committee of epoch ${epoch} of shard ${shard} yet`);
+    throw new FetchError(503, `the beacon names another committee of shard ${shard} than that of epoch ${epoch}: ask again`);
   }
   return join(version, key, file.subarray(reader.at));
 }

@@ -107,5 +107,5 @@ def _rebased(file: bytes, beacon: str, timeout: float) -> bytes:
     version, _, shard, epoch = PINNED.unpack_from(file)
     key = _get(beacon, f"key/{shard}", timeout)
     if len(key) < ENTRY.size or ENTRY.unpack_from(key) != (shard, epoch):
-        raise FetchError(503, f"the beacon has not recorded the committee of epoch {epoch} of shard {shard} yet")
+        raise FetchError(503, f"the beacon names another committee of shard {shard} than that of epoch {epoch}: ask again")
     return bytes(version) + key + file[PINNED.size :]
