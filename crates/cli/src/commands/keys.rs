@@ -43,6 +43,19 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
             payee,
             store: args,
         } => {
+            let is_digits = |name: &str| {
+                name.len() >= 64
+                    && name
+                        .trim_start_matches("0x")
+                        .bytes()
+                        .all(|it| it.is_ascii_hexdigit())
+            };
+            if !seed.exists() && seed.to_str().is_some_and(is_digits) {
+                let error = anyhow!(
+                    "give a file with the secret key, not the key: others can read a command line, and your shell's history has it now"
+                );
+                return Err(Failure::new(Kind::Usage, error));
+            }
             let secret = read_seed(&seed).or_fail(Kind::File)?;
             if secret.public() != payee.owner {
                 let error = anyhow!(

@@ -45,3 +45,11 @@ fn what_is_not_the_payees_secret_is_neither_stored_nor_shown() {
         assert!(!desk.path("wallet.json").exists());
     }
 }
+
+#[test]
+fn a_secret_in_place_of_its_file_is_not_repeated() {
+    let import = ["keys", "import", SEED, "--payee", PAYEE, "--out", "."];
+    let ran = Desk::new().run(&import);
+    ran.fails(2, &["give a file"]);
+    assert!(!ran.err.contains(SEED), "{}", ran.err);
+}
