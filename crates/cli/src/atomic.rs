@@ -1,6 +1,7 @@
 //! `quorate atomic`: several owners agree on a file, each signs it, and anybody who pays in it hands it in.
 
 mod file;
+mod handing;
 mod payees;
 mod shown;
 
@@ -31,11 +32,8 @@ use quorate_types::{
 use crate::args::{AtomicCommand, AtomicFile, AtomicHanding, AtomicPayees, Wait};
 use crate::commands::transaction::{self, Order};
 use file::{File, is_decided_by_market};
+use handing::{explain, tell_fee};
 use shown::{Shown, Standing};
-
-/// Why a rejection is no reason to sign anew.
-const UNDECIDED: &str = "This decides nothing: until the file expires or is cancelled, whoever has the signatures can hand it in. \
-    Where you can, mend the cause and hand in the same file: if you sign another one, both may happen.";
 
 pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
     match command {
@@ -175,7 +173,7 @@ async fn submit(
     if handing.signing.sequence.is_none() {
         caught_up(&Client::connect(endpoint).await?).await?;
     }
-    let ((shard, _), known) = ask(&signed.transaction, genesis, endpoint).await?;
+    let ((shard, epoch), known) = ask(&signed.transaction, genesis, endpoint).await?;
     // What the shard has already takes its course without this command.
     if known.is_none() {
         payees::require_open(&signed.transaction, payees, genesis, (own, endpoint)).await?;
@@ -193,6 +191,7 @@ async fn submit(
         let failure = Failure::new(Kind::Rejected, error).advise(advice.to_owned());
         return Err(failure.with_fact("never_commits", true.into()));
     }
+    tell_fee(&signed.transaction, genesis, endpoint, epoch).await?;
     let had_committed = outcome == Some(Outcome::Commit);
     let order = Order::Atomic {
         bytes: signed.to_bytes(),
@@ -209,10 +208,7 @@ async fn submit(
             )
         });
     }
-    handed.map_err(|failure| match failure.kind() {
-        Kind::Rejected => failure.advise_too(UNDECIDED),
-        _ => failure,
-    })?;
+    handed.map_err(|failure| explain(failure, epoch > signed.transaction.expiry))?;
     let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
     let files = [genesis.as_os_str(), handing.file.as_os_str()];
     let show = shell::command(show.into_iter().chain(files));

@@ -77,7 +77,7 @@ pub use peers::bundle_for;
 pub use prepare::PreparedBlock;
 #[cfg(feature = "test-utils")]
 pub use rules::MADE_UP;
-pub use rules::Rules;
+pub use rules::{Rules, atomic_fee};
 pub use state::Snapshot;
 pub use term::epoch_after;
 pub use tree::StateTree;

@@ -227,39 +227,25 @@ impl Rules {
     }
 
     /// What an operation costs by the rules of this number, in atoms of the fee asset. A delivery costs nothing: whoever sent what it
-    /// brings has paid. An atomic transaction costs a transfer's fee for each shard that has a part in it; from rules 2 on, for each
-    /// credit of a shard that has several, since it may be kept there for an account that does not exist, and for a market's operation; and
-    /// so much for each epoch that it can be remembered, counted from the `present` one. From then on its cancel costs the same: all its
-    /// shards remember that as long, also if the transaction was never handed in.
+    /// brings has paid. From rules 2 on a cancel costs as much as its atomic transaction: all its shards remember that as long,
+    /// also if the transaction was never handed in.
     pub(crate) fn fee(
         &self,
         body: &Body,
         content: &Content,
         (number, present): (RulesNumber, Epoch),
     ) -> u128 {
-        let times = |fee: u128, count: usize| {
-            let count = u128::try_from(count).unwrap_or(u128::MAX);
-            fee.saturating_mul(count)
-        };
-        let remembered = |transaction: &AtomicTransaction| {
-            let parts = transaction.participants.iter();
-            let parts: usize = parts.map(|part| part.credits.len().max(1)).sum();
-            let parts = parts + usize::from(transaction.operation.is_some());
-            // Beyond the limit it is refused, whatever it costs.
-            let ahead = transaction.expiry.0.saturating_sub(present.0);
-            let epochs = ahead.min(EXPIRY_AHEAD_MAX) + 1;
-            times(self.transfer_fee, parts).saturating_mul(u128::from(epochs))
-        };
         match (body, content) {
             (Body::CreateAccount { .. } | Body::Deliver { .. }, _) => 0,
             (Body::OpenAccount { .. }, _) => self.transfer_fee.saturating_add(self.account_fee),
-            (_, Content::Atomic(atomic)) if number < RulesNumber(2) => {
-                times(self.transfer_fee, atomic.transaction.participants.len())
+            (_, Content::Atomic(atomic)) => {
+                atomic_fee(&atomic.transaction, self.transfer_fee, (number, present))
             }
-            (_, Content::Atomic(atomic)) => remembered(&atomic.transaction),
-            (_, Content::Cancel(cancel)) if number >= RulesNumber(2) => {
-                remembered(&cancel.signed.transaction)
-            }
+            (_, Content::Cancel(cancel)) if number >= RulesNumber(2) => atomic_fee(
+                &cancel.signed.transaction,
+                self.transfer_fee,
+                (number, present),
+            ),
             _ => self.transfer_fee.saturating_add(surcharge(number)),
         }
     }
@@ -328,6 +314,29 @@ impl Rules {
         }
         Ok(vec![(asset, amount), (self.fee_asset, fee)])
     }
+}
+
+/// What handing in an atomic transaction costs: a transfer's fee for each shard that has a part in it. From rules 2 on, for each credit
+/// of a shard that has several, since it may be kept there for an account that does not exist, and for a market's operation; and so
+/// much for each epoch that it can be remembered, counted from the `present` one.
+#[must_use]
+pub fn atomic_fee(
+    transaction: &AtomicTransaction,
+    transfer_fee: u128,
+    (number, present): (RulesNumber, Epoch),
+) -> u128 {
+    let times =
+        |count: usize| transfer_fee.saturating_mul(u128::try_from(count).unwrap_or(u128::MAX));
+    if number < RulesNumber(2) {
+        return times(transaction.participants.len());
+    }
+    let parts = transaction.participants.iter();
+    let parts: usize = parts.map(|part| part.credits.len().max(1)).sum();
+    let parts = parts + usize::from(transaction.operation.is_some());
+    // Beyond the limit it is refused, whatever it costs.
+    let ahead = transaction.expiry.0.saturating_sub(present.0);
+    let epochs = ahead.min(EXPIRY_AHEAD_MAX) + 1;
+    times(parts).saturating_mul(u128::from(epochs))
 }
 
 /// A delivery is all that [`Transaction::delivery`] makes, and no more.

@@ -16,7 +16,7 @@ pub(crate) enum AtomicCommand {
         #[command(flatten)]
         file: AtomicFile,
         /// Key store of whoever signs.
-        #[arg(long, value_name = "KEYSTORE")]
+        #[arg(long, alias = "from-key", value_name = "KEYSTORE")]
         key: PathBuf,
         #[command(flatten)]
         passphrase: PassphraseArgs,

@@ -30,16 +30,28 @@ pub(super) async fn require_open(
         .flat_map(|owner| accounts_of(transaction, owner))
         .collect();
     let credits = transaction.participants.iter().flat_map(|part| {
-        let credits = part.credits.iter();
+        // Who pays there has an account, or nothing happens.
+        let pays = |account| part.debits.iter().any(|debit| debit.account() == account);
+        let credits = part.credits.iter().filter(move |it| !pays(it.account));
         credits.map(|credit| (part.shard, credit.account))
     });
+    let trades = |account| {
+        let mut parties = transaction.operation.iter().flat_map(|it| &it.parties);
+        parties.any(|party| party.account() == account)
+    };
     for (shard, account) in credits {
+        if shard == transaction.decider && trades(account) {
+            continue;
+        }
         // Who signs can open the account at any time.
         let signs = of_signers.contains(&account);
         let given = args.shards.iter().map(|(shard, url)| (*shard, &url[..]));
         let mut endpoints = [own].into_iter().chain(given);
         let Some((_, endpoint)) = endpoints.find(|(of, _)| *of == shard) else {
             if signs {
+                tell!(
+                    "warning: {account} gets something on shard {shard}, where nobody is asked (--shard {shard}=URL): if it has no account there, that is kept until it is opened"
+                );
                 continue;
             }
             let error =

@@ -37,7 +37,8 @@ async fn a_payee_who_does_not_sign_must_have_an_open_account() {
     let elsewhere = one.account().to_hex();
     submit(&open, &[&ask, "--max-fee=0"], (10, "This decides nothing"));
     submit(&elsewhere, &[&ask], (0, "is kept until that is opened"));
-    submit(&open, &[&ask], (0, "It is handed in"));
+    submit(&elsewhere, &["--max-fee=1"], (10, "is 2 atoms of asset 0"));
+    submit(&open, &[&ask, "--max-fee=2"], (0, "It is handed in"));
     submit(&wrong, &["--unopened"], (0, "It is handed in"));
 
     // Whoever asks for that account is told what waits for it.

@@ -52,7 +52,7 @@ pub struct DevnetArgs {
     /// Without it, 2 times with several shards, else never.
     #[arg(long, value_name = "N", conflicts_with_all = ["init_only", "market"])]
     turns: Option<u32>,
-    /// Let the beacon of several shards issue so many epoch records, without anybody joining or leaving.
+    /// Let the beacon of several shards issue so many epoch records, without anybody joining or leaving; in place of --turns.
     #[arg(long, value_name = "N", conflicts_with_all = ["turns", "init_only"], value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) epochs: Option<u64>,
     /// With several shards: how many heights after an epoch's record the beacon draws the next committees. At least 60. Without it 300,
