@@ -191,14 +191,16 @@ async fn submit(
         let failure = Failure::new(Kind::Rejected, error).advise(advice.to_owned());
         return Err(failure.with_fact("never_commits", true.into()));
     }
-    tell_fee(&signed.transaction, genesis, endpoint, epoch).await?;
     let had_committed = outcome == Some(Outcome::Commit);
     let order = Order::Atomic {
         bytes: signed.to_bytes(),
         expiry: signed.transaction.expiry,
         had_committed,
     };
-    let handed = hand_in(&order, handing, endpoint, json).await;
+    let handed = match tell_fee(&signed.transaction, genesis, endpoint, epoch).await {
+        Ok(()) => hand_in(&order, handing, endpoint, json).await,
+        failed => failed,
+    };
     if had_committed {
         tell!("It had committed already, and does not happen a second time.");
         return handed.map_err(|failure| {

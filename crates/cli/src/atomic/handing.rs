@@ -41,7 +41,7 @@ pub(super) fn explain(failure: Failure, has_expired: bool) -> Failure {
     }
     if has_expired {
         return failure.advise_too(
-            "Once the shard that decides is past the expiry, this file is not taken any more: then raise `expiry`, and have everybody sign again.",
+            "Once the shard that decides is past the expiry, this file is not taken any more. If it has not committed by then, raise `expiry`, and have everybody sign again.",
         );
     }
     let failure = match is_rejected_with(&failure, RejectCode::InsufficientFree) {

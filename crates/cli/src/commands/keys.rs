@@ -43,32 +43,8 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
             payee,
             store: args,
         } => {
-            let is_digits = |name: &str| {
-                name.len() >= 64
-                    && name
-                        .trim_start_matches("0x")
-                        .bytes()
-                        .all(|it| it.is_ascii_hexdigit())
-            };
-            if !seed.exists() && seed.to_str().is_some_and(is_digits) {
-                let error = anyhow!(
-                    "give a file with the secret key, not the key: others can read a command line, and your shell's history has it now"
-                );
-                return Err(Failure::new(Kind::Usage, error));
-            }
-            let secret = read_seed(&seed).or_fail(Kind::File)?;
-            if secret.public() != payee.owner {
-                let error = anyhow!(
-                    "what {} has is not the secret key of that payee: it is another key, a public one, or mistyped",
-                    seed.display()
-                );
-                return Err(Failure::new(Kind::File, error));
-            }
-            (
-                store(&secret, &args)?,
-                PublicKey::Identity(payee.owner),
-                payee.sub,
-            )
+            let file = store(&secret_of(&payee, &seed)?, &args)?;
+            (file, PublicKey::Identity(payee.owner), payee.sub)
         }
         KeysCommand::Show { file, sub } => {
             let public = Keystore::read(&file).or_fail(Kind::File)?.public();
@@ -107,6 +83,28 @@ pub(crate) fn run(command: KeysCommand, json: bool) -> Result<(), Failure> {
         text
     })?;
     Ok(())
+}
+
+/// Reads a secret key from a file, if it is the payee's.
+fn secret_of(payee: &Payee, seed: &Path) -> Result<IdentitySecret, Failure> {
+    let is_digits = |name: &str| {
+        name.bytes().filter(u8::is_ascii_hexdigit).count() >= 60 && !name.contains('/')
+    };
+    if !seed.exists() && seed.to_str().is_some_and(is_digits) {
+        let error = anyhow!(
+            "give a file with the secret key, not the key: others can read a command line, and your shell's history has it now"
+        );
+        return Err(Failure::new(Kind::Usage, error));
+    }
+    let secret = read_seed(seed).or_fail(Kind::File)?;
+    if secret.public() != payee.owner {
+        let error = anyhow!(
+            "what {} has is not the secret key of that payee: it is another key, a public one, or mistyped",
+            seed.display()
+        );
+        return Err(Failure::new(Kind::File, error));
+    }
+    Ok(secret)
 }
 
 /// Writes a new key store, and says where.

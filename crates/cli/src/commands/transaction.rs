@@ -389,7 +389,7 @@ pub(crate) async fn carry_out(
     ) = (order, follow)
     {
         tell!(
-            "It comes back if shard {shard} has no such account. --follow URL waits until it has arrived; add it only with --sequence {sequence}, or you pay again."
+            "It comes back if shard {shard} has no such account. To see it arrive, repeat this command with --sequence {sequence} --follow URL; without --sequence you pay again."
         );
     }
     if shown.arrived.is_some_and(|arrived| !arrived.exists) {

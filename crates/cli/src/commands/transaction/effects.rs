@@ -52,7 +52,7 @@ impl ShownDelta {
     pub(crate) fn caveat(deltas: &[Self]) -> Option<&'static str> {
         let takes = |delta: &Self| delta.balance.is_none() && delta.atoms.starts_with('-');
         (!deltas.is_empty() && deltas.iter().all(takes)).then_some(
-            "this shows nobody paid: what goes to another shard may come back, and an atomic transaction may abort",
+            "this does not show that anybody was paid: what goes to another shard may come back, and an atomic transaction may abort",
         )
     }
 
