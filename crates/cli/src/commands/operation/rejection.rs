@@ -93,7 +93,7 @@ impl Seen {
             Some(story) => failure.context(story),
             None if lacks_margin(&failure) => {
                 return failure.advise(format!(
-                    "What the account has to spare, and what binds it:\n  quorate margin explain {id}\nOnly collateral counts: `quorate margin post` makes that of what is free."
+                    "Only collateral counts: `quorate margin post` makes that of what is free.\nWhat the account has to spare, and what binds it:\n  quorate margin explain {id}"
                 ));
             }
             None => return failure,
