@@ -8,7 +8,7 @@ use zeroize::Zeroizing;
 use super::error::KeystoreError;
 use super::secret_file::{read_secret_file, text_of};
 
-/// Enough for a key store too, which is then refused for what it is.
+/// Far more than the digits, with whatever white space is around them.
 const BYTES_MAX: u64 = 4096;
 
 /// Reads an Ed25519 seed of 64 hexadecimal digits, from a file or a pipe that its owner alone can read.
