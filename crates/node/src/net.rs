@@ -36,7 +36,7 @@ pub use channel::{PEER_MESSAGE_BYTES_MAX, peer_channel, peer_channel_by, peer_cl
 pub use connector::Connector;
 pub use dial::{Names, system_names};
 pub use error::{ServeError, TlsError};
-pub use free_address::{free_address, keep_address};
+pub use free_address::{could_listen, free_address, keep_address};
 #[cfg(any(test, feature = "test-utils"))]
 pub use in_process::Calls;
 pub use incoming::{CONNECTIONS_PER_PEER_MAX, PeerIdentity, serve_members, serve_peers};

@@ -1,11 +1,14 @@
-//! Addresses for networks that run on one machine: devnets, benches and tests.
+//! Whether an address is free, and free ones for networks that run on one machine: devnets, benches and tests.
+//!
+//! Nothing here listens at such an address, however briefly: a validator that starts in that moment would be refused. Linux lets a
+//! listener share its address with other sockets that have `SO_REUSEADDR`, as long as those do not listen.
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use tokio::net::TcpSocket;
+use socket2::{Domain, Socket, Type};
 
 /// Below the range from which systems give ports to outgoing connections, so that a validator that restarts finds its own free.
 const PORTS: Range<u16> = 15_000..32_000;
@@ -31,33 +34,77 @@ pub fn free_address() -> io::Result<SocketAddr> {
     Err(refusal)
 }
 
-/// Keeps [`free_address`], in any process, from an address for up to a minute from now; fails if somebody listens there.
-///
-/// The system remembers a connection at the end that closed it first (`TIME_WAIT`), Linux for a minute. Meanwhile only a socket with
-/// `SO_REUSEADDR` may bind there: listeners have that, and a bare `TcpSocket` does not.
-pub fn keep_address(address: SocketAddr) -> io::Result<()> {
-    let listener = TcpListener::bind(address)?;
-    let _closed_last = TcpStream::connect(address)?;
-    drop(listener.accept()?);
-    Ok(())
+/// Fails as a listener at this address would.
+pub fn could_listen(address: SocketAddr) -> io::Result<()> {
+    bound(address, true).map(drop)
 }
 
-/// Keeps an address that is neither in use nor kept.
+/// Keeps [`free_address`], in any process, from an address for up to a minute from now; fails if somebody listens there.
+pub fn keep_address(address: SocketAddr) -> io::Result<()> {
+    linger(&bound(address, true)?)
+}
+
+/// Keeps an address that is neither in use nor kept. One socket finds it so and keeps it, or two processes could both get it.
 fn reserve(address: SocketAddr) -> io::Result<()> {
-    TcpSocket::new_v4()?.bind(address)?;
-    keep_address(address)
+    let socket = bound(address, false)?;
+    socket.set_reuse_address(true)?;
+    linger(&socket)
+}
+
+/// A socket at an address, with `SO_REUSEADDR` as listeners have it, or without.
+fn bound(address: SocketAddr, reuses: bool) -> io::Result<Socket> {
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
+    socket.set_reuse_address(reuses)?;
+    socket.bind(&address.into())?;
+    Ok(socket)
+}
+
+/// Has the system remember a socket's address when it is closed.
+///
+/// It remembers a connection at the end that closed it first (`TIME_WAIT`), Linux for a minute. Meanwhile only a socket with
+/// `SO_REUSEADDR` may bind there.
+fn linger(socket: &Socket) -> io::Result<()> {
+    let mut elsewhere = socket
+        .local_addr()?
+        .as_socket()
+        .ok_or(io::ErrorKind::InvalidInput)?;
+    elsewhere.set_port(0);
+    let listener = TcpListener::bind(elsewhere)?;
+    socket.connect(&listener.local_addr()?.into())?;
+    let _closed_last = listener.accept()?;
+    socket.shutdown(Shutdown::Write)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[tokio::test]
-    async fn an_address_is_kept_for_whoever_listens_there_later() {
+    #[test]
+    fn an_address_is_kept_for_whoever_listens_there_later() {
         let address = free_address().unwrap();
         let again = reserve(address).unwrap_err();
         assert_eq!(again.kind(), io::ErrorKind::AddrInUse);
         keep_address(address).unwrap();
-        tokio::net::TcpListener::bind(address).await.unwrap();
+        could_listen(address).unwrap();
+        let _listener = TcpListener::bind(address).unwrap();
+        for refused in [could_listen(address), keep_address(address)] {
+            assert_eq!(refused.unwrap_err().kind(), io::ErrorKind::AddrInUse);
+        }
+    }
+
+    #[test]
+    fn whoever_tries_or_keeps_an_address_refuses_no_listener() {
+        for meddle in [could_listen, keep_address] {
+            let address = free_address().unwrap();
+            let other = std::thread::spawn(move || {
+                // It is refused whenever the listener is there.
+                let tries = std::iter::repeat_with(|| meddle(address));
+                tries.take(1_000_000).flatten().take(200).count()
+            });
+            while !other.is_finished() {
+                TcpListener::bind(address).unwrap();
+            }
+            assert_eq!(other.join().unwrap(), 200);
+        }
     }
 }

@@ -15,7 +15,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::listen::{serve_metrics, serve_while_starting};
 use super::stage::Stage;
 use crate::api::StartingApi;
-use crate::net::ClientListener;
+use crate::net::{ClientListener, could_listen};
 
 /// How it stands, for people.
 #[derive(Default)]
@@ -154,7 +154,7 @@ pub(crate) fn warn_of_taken(listen: &Listen, has_peer: bool) {
     ];
     for (name, address) in later {
         if let Some(address) = address
-            && let Err(error) = std::net::TcpListener::bind(address)
+            && let Err(error) = could_listen(address)
         {
             tracing::warn!(%address, %error, "listen.{name} {NOT_FREE}");
         }

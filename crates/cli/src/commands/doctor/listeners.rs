@@ -1,13 +1,13 @@
 //! Whether this validator can listen where its configuration says, or does already.
 
 use std::io::{self, ErrorKind};
-use std::net::TcpListener;
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use quorate_console::client::Client;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
+use quorate_node::net::could_listen;
 use quorate_node::{SEAT_TAKEN, database};
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse};
 use quorate_rpc::common::v1::ErrorReason;
@@ -161,8 +161,8 @@ fn story(refusal: &Status, known: &Known, reason: ErrorReason) -> Option<String>
 /// Whether nobody listens there, and this process could.
 fn is_free(address: &ListenAddress) -> io::Result<bool> {
     match address {
-        ListenAddress::Tcp(address) => match TcpListener::bind(address) {
-            Ok(_) => Ok(true),
+        ListenAddress::Tcp(address) => match could_listen(*address) {
+            Ok(()) => Ok(true),
             Err(error) if error.kind() == ErrorKind::AddrInUse => Ok(false),
             Err(error) => Err(error),
         },
