@@ -44,6 +44,7 @@ pub(crate) async fn run(command: AtomicCommand, endpoint: &str, json: bool) -> R
         } => {
             let (transaction, network) = read(&file.file, &file.genesis)?;
             warn_of_void_cancel(&transaction, &network);
+            warn_of_time(transaction.expiry);
             let passphrase = passphrase.open_beside(&key).or_fail(Kind::File)?;
             let keystore = Keystore::read(&key).or_fail(Kind::File)?;
             let owner = keystore.open_identity(&passphrase, &key);
@@ -210,7 +211,7 @@ async fn submit(
             )
         });
     }
-    handed.map_err(|failure| explain(failure, epoch > signed.transaction.expiry))?;
+    handed.map_err(|failure| explain(failure, epoch, signed.transaction.expiry))?;
     let show = ["atomic", "show", "--endpoint", endpoint, "--genesis"].map(OsStr::new);
     let files = [genesis.as_os_str(), handing.file.as_os_str()];
     let show = shell::command(show.into_iter().chain(files));
@@ -273,6 +274,17 @@ fn warn_of_void_cancel(transaction: &AtomicTransaction, network: &Facts) {
         let decider = transaction.decider;
         tell!(
             "warning: `cancel` has no effect: shard {decider} decides, and a market takes no cancel"
+        );
+    }
+}
+
+/// Whoever signs asks no validator, and knows no epoch.
+fn warn_of_time(expiry: Epoch) {
+    /// Below any time since 2001 in seconds, and above any chain's epochs.
+    const TIMES_FROM: u64 = 1_000_000_000;
+    if expiry.0 >= TIMES_FROM {
+        tell!(
+            "warning: `expiry` is {expiry}, which looks like a time, and no shard takes it: it counts epochs, which `quorate epoch status` shows"
         );
     }
 }

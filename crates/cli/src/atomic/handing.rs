@@ -8,6 +8,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::tell;
 use quorate_console::trust::Trust;
 use quorate_crossing::AtomicTransaction;
+use quorate_crossing::limits::EXPIRY_AHEAD_MAX;
 use quorate_files::genesis_file;
 use quorate_ledger::atomic_fee;
 use quorate_types::{Epoch, RejectCode};
@@ -34,15 +35,23 @@ pub(super) async fn tell_fee(
     Ok(())
 }
 
-/// Adds why a rejection is no reason to sign anew, or when it is. `has_expired` is by the epoch of the shard that rejects.
-pub(super) fn explain(failure: Failure, has_expired: bool) -> Failure {
+/// Adds why a rejection is no reason to sign anew, or when it is. The epoch is that of the shard that rejects.
+pub(super) fn explain(failure: Failure, epoch: Epoch, expiry: Epoch) -> Failure {
     if failure.kind() != Kind::Rejected {
         return failure;
     }
-    if has_expired {
+    if epoch > expiry {
         return failure.advise_too(
-            "Once the shard that decides is past the expiry, this file is not taken any more. If it has not committed by then, raise `expiry`, and have everybody sign again.",
+            "Raise `expiry`, and have everybody sign again, only if the shard that decides proves that it has aborted or expired. Where \
+             that shard may have forgotten, the accounts alone tell.",
         );
+    }
+    let first = expiry.0.saturating_sub(EXPIRY_AHEAD_MAX);
+    if epoch.0 < first {
+        return failure.advise_too(&format!(
+            "`expiry` counts epochs. From epoch {first} on, whoever has the signatures can hand this file in: if you sign another one, \
+             both may happen then."
+        ));
     }
     let failure = match is_rejected_with(&failure, RejectCode::InsufficientFree) {
         true => failure.advise_too(
@@ -54,4 +63,23 @@ pub(super) fn explain(failure: Failure, has_expired: bool) -> Failure {
         "This decides nothing: until the file expires or is cancelled, whoever has the signatures can hand it in. Where you can, mend the \
          cause and hand in the same file: if you sign another one, both may happen.",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn advice_on_a_rejection_goes_by_the_expiry() {
+        for (expiry, advice) in [
+            (4, "only if the shard that decides proves"),
+            (5, "hand in the same file"),
+            (13, "hand in the same file"),
+            (14, "From epoch 6 on"),
+        ] {
+            let rejected = Failure::new(Kind::Rejected, anyhow::anyhow!("no"));
+            let story = explain(rejected, Epoch(5), Epoch(expiry)).to_string();
+            assert!(story.contains(advice), "{story}");
+        }
+    }
 }

@@ -69,6 +69,8 @@ pub(super) struct Standing {
     epoch: u64,
     /// It is `unknown` past its expiry, which does not tell whether it happened.
     may_be_forgotten: bool,
+    /// It is aborted or refused, or `unknown` to a decider that is past its expiry and has forgotten nothing of it yet.
+    never_commits: bool,
     /// Whether the shard decides, pays or gets. No other ever hears of it.
     has_part: bool,
 }
@@ -79,8 +81,17 @@ impl Standing {
         status: Option<&AtomicStatus>,
         transaction: &AtomicTransaction,
     ) -> Self {
-        let may_be_forgotten = status.is_none() && epoch > transaction.expiry;
-        let has_part = shard == transaction.decider || transaction.participant(shard).is_some();
+        let decides = shard == transaction.decider;
+        let epochs_past = epoch.0.saturating_sub(transaction.expiry.0);
+        let never_commits = match status {
+            // SH17: it remembers a commit throughout that epoch. Another shard may not have heard yet.
+            None => decides && epochs_past == 1,
+            Some(AtomicStatus::Decided { outcome }) => *outcome == Outcome::Abort,
+            Some(AtomicStatus::Refused) => true,
+            Some(AtomicStatus::Pending { .. } | AtomicStatus::Held) => false,
+        };
+        let may_be_forgotten = status.is_none() && epochs_past > 0 && !never_commits;
+        let has_part = decides || transaction.participant(shard).is_some();
         let status = match status {
             None => "unknown",
             Some(AtomicStatus::Pending { .. }) => "pending",
@@ -98,6 +109,7 @@ impl Standing {
             status,
             epoch: epoch.0,
             may_be_forgotten,
+            never_commits,
             has_part,
         }
     }
@@ -108,6 +120,7 @@ impl Standing {
             status,
             epoch,
             may_be_forgotten,
+            never_commits,
             has_part,
         } = self;
         if !has_part {
@@ -119,6 +132,11 @@ impl Standing {
             return format!(
                 "status       {status}: it may have committed and been forgotten, for shard {shard} is in epoch {epoch}, past the \
                  expiry. Look at the accounts before you pay again\n"
+            );
+        }
+        if *never_commits && *status == "unknown" {
+            return format!(
+                "status       {status}: it has expired without happening, as shard {shard} proves\n"
             );
         }
         format!("status       {status}, as shard {shard} proves\n")

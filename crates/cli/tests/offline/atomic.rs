@@ -68,3 +68,26 @@ fn a_signature_of_another_file_is_refused() {
     // All is well, and it asks the validator.
     submit("whole.toml", &[&bens]).fails(2, &["nowhere"]);
 }
+
+#[test]
+fn a_signer_is_warned_of_a_time_in_place_of_an_epoch() {
+    let desk = laid_out::network();
+    let owner = desk.identity("ada");
+    for (expiry, is_warned) in [(1_799_509_928, true), (4_000, false)] {
+        let payment = format!(
+            "decider = 1\nexpiry = {expiry}\n\
+             pays = [{{ shard = 1, owner = '{owner}', atoms = '7' }}]\n\
+             gets = [{{ shard = 2, account = '{}', atoms = '7' }}]",
+            "07".repeat(32)
+        );
+        desk.write("payment.toml", &payment, 0o644);
+        let sign = ["atomic", "sign", "payment.toml", "--key=ada/identity.json"];
+        let rest = [
+            "--genesis=net/shard-1/genesis.json",
+            "--passphrase-file=passphrase",
+        ];
+        let ran = desk.run(&[&sign[..], &rest].concat());
+        assert_eq!(ran.code, Some(0), "{}", ran.err);
+        assert_eq!(ran.err.contains("looks like a time"), is_warned);
+    }
+}

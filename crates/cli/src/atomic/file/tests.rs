@@ -1,4 +1,4 @@
-use quorate_crossing::AtomicStatus;
+use quorate_crossing::{AtomicStatus, Outcome};
 use quorate_light::Payee;
 use quorate_types::{AccountId, ChainId, GenesisAsset, NetworkShard, ThresholdKey};
 
@@ -163,6 +163,31 @@ fn what_a_shard_does_not_know_may_have_happened() {
         let json = serde_json::to_value(&standing).unwrap();
         assert_eq!(json["may_be_forgotten"], may_be_forgotten, "{json}");
         assert_eq!(json["has_part"], has_part, "{json}");
+        let shown = Shown::new(&transaction, &network()).standing(standing);
+        assert!(shown.text().contains(text), "{}", shown.text());
+    }
+}
+
+#[test]
+fn only_the_decider_in_the_epoch_after_the_expiry_proves_that_nothing_happened() {
+    let mut transaction = read(EXAMPLE).unwrap();
+    transaction.expiry = Epoch(1);
+    let [commit, abort] =
+        [Outcome::Commit, Outcome::Abort].map(|outcome| AtomicStatus::Decided { outcome });
+    for (shard, epoch, status, text, never_commits) in [
+        (3, 1, None, "unknown, as shard 3 proves", false),
+        (3, 2, None, "unknown: it has expired without", true),
+        (3, 3, None, "unknown: it may have committed", false),
+        (1, 2, None, "unknown: it may have committed", false),
+        (3, 2, Some(&commit), "committed, as shard 3", false),
+        (3, 2, Some(&abort), "aborted, as shard 3", true),
+        (1, 1, Some(&AtomicStatus::Refused), "refused, as", true),
+        (1, 2, Some(&AtomicStatus::Held), "held, as", false),
+    ] {
+        let standing = Standing::of((ShardId(shard), Epoch(epoch)), status, &transaction);
+        let json = serde_json::to_value(&standing).unwrap();
+        assert_eq!(json["never_commits"], never_commits, "{json}");
+        assert_eq!(json["may_be_forgotten"], text.contains("may"), "{json}");
         let shown = Shown::new(&transaction, &network()).standing(standing);
         assert!(shown.text().contains(text), "{}", shown.text());
     }

@@ -157,6 +157,28 @@ fn committees_change_and_what_is_between_shards_goes_on() {
     assert_eq!(one.status(TWO, id), None);
 }
 
+/// Clients rely on it: what the decider does not know in that epoch has not happened.
+#[test]
+fn a_decider_knows_a_commit_throughout_the_epoch_after_its_expiry() {
+    let (alice, bob) = (Person::new(1), Person::new(2));
+    let (mut one, mut two) = shards(&[&alice], &[&bob]);
+    let mut soon = swap(&one, (1, 2), 30, 5).transaction;
+    let expiry = two.ledger.head().epoch;
+    soon.expiry = expiry;
+    let soon = sign(soon, &[1, 2]);
+    assert_eq!(one.run(&[submit(&one, &alice, &soon, 0)]), [None]);
+    settle(&mut one, &mut two);
+    let outcome = Decision::Commit;
+    for (later, known) in [(1, Some(AtomicStatus::Decided { outcome })), (2, None)] {
+        two.turn();
+        for _ in 0..3 {
+            two.run(&[]);
+            assert_eq!(two.ledger.head().epoch, Epoch(expiry.0 + later));
+            assert_eq!(two.status(TWO, soon.id()), known);
+        }
+    }
+}
+
 #[test]
 fn atomic_transactions_that_cannot_be_are_refused() {
     let (alice, bob) = (Person::new(1), Person::new(2));
