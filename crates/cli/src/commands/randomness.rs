@@ -5,12 +5,14 @@ use std::path::Path;
 use anyhow::{Context, anyhow, ensure};
 use quorate_console::client::{Client, array};
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::output;
+use quorate_console::time::date_of;
 use quorate_console::trust::{GIVEN, Trust};
+use quorate_console::{output, tell};
 use quorate_files::genesis_file;
 use quorate_files::read_text;
 use quorate_light::verify_message;
-use quorate_types::{RandomRound, Signature, ThresholdKey};
+use quorate_node::time::unix_millis;
+use quorate_types::{RandomRound, Rounds, Signature, ThresholdKey};
 use serde::{Deserialize, Serialize};
 
 use crate::args::{RandomnessCommand, TrustArgs};
@@ -72,14 +74,14 @@ pub(crate) async fn run(
     }
 }
 
-/// The key that signs rounds, and whose word it is. A shard that has none of its own has its beacon's.
-fn key_in(path: &Path) -> Result<(ThresholdKey, String), Failure> {
+/// The key that signs rounds, whose word it is, and when they are due. A shard that has none of its own has its beacon's key alone.
+fn key_in(path: &Path) -> Result<(ThresholdKey, String, Option<Rounds>), Failure> {
     let genesis = genesis_file::read(path).or_fail(Kind::File)?;
     let file = format!("the genesis file {}", path.display());
     let beacon = genesis.network.and_then(|network| network.beacon);
     Ok(match beacon.filter(|_| genesis.rounds.is_none()) {
-        Some(beacon) => (beacon.group_key, format!("the beacon in {file}")),
-        None => (genesis.group_key, file),
+        Some(beacon) => (beacon.group_key, format!("the beacon in {file}"), None),
+        None => (genesis.group_key, file, genesis.rounds),
     })
 }
 
@@ -90,14 +92,22 @@ async fn show(
     json: bool,
 ) -> Result<(), Failure> {
     let client = Client::connect(endpoint).await?;
-    let (key, source) = match &trust.genesis {
+    let (key, source, rounds) = match &trust.genesis {
         Some(path) => key_in(path)?,
         None => {
             let trust = Trust::establish(None, &client).await?;
-            (trust.group_key, trust.source)
+            (trust.group_key, trust.source, None)
         }
     };
-    let answer = client.randomness(round).await?;
+    let answer = client.randomness(round).await;
+    let answer = answer.map_err(|failure| match rounds.zip(round) {
+        Some((rounds, round)) => failure.advise(format!(
+            "Round {round} is due at {}; by this clock it is time for round {}.",
+            date_of(rounds.time_of(round)),
+            rounds.due_at(unix_millis())
+        )),
+        None => failure,
+    })?;
     let found = RandomRound(answer.round);
     let signature = array(&answer.signature, "signature").or_fail(Kind::Endpoint)?;
     let shown = ShownRound::new(found, &Signature(signature));
@@ -111,8 +121,19 @@ async fn show(
             format!("the round does not verify under the key of {source}: the endpoint is of another chain, or lies")
         })
         .or_fail(Kind::Unverified)?;
+    let due = rounds.map(|rounds| rounds.due_at(unix_millis()));
+    // One round may be in the making.
+    if let Some(due) = due.filter(|due| round.is_none() && found.next() < *due) {
+        tell!(
+            "warning: by this clock it is time for round {due}: the chain is late, or the endpoint keeps newer rounds back"
+        );
+    }
+    if json && trust.genesis.is_none() {
+        tell!("the group key is that of {source}");
+    }
     output::print(json, &shown, |shown| {
-        output::list([
+        let due = rounds.map(|rounds| ("due", date_of(rounds.time_of(found))));
+        let mut rows = vec![
             ("round", shown.round.to_string()),
             ("randomness", randomness),
             ("signature", shown.signature.clone()),
@@ -120,7 +141,9 @@ async fn show(
                 "verified",
                 format!("yes; the group key is that of {source}"),
             ),
-        ])
+        ];
+        rows.extend(due);
+        output::list(rows)
     })?;
     Ok(())
 }
@@ -137,8 +160,8 @@ fn verify(
     let shown: ShownRound = serde_json::from_str(&text)
         .with_context(|| format!("{} is no round of randomness", file.display()))
         .or_fail(Kind::File)?;
-    let (key, trusted) = match (group_key, genesis) {
-        (Some(key), _) => (key, GIVEN.to_owned()),
+    let (key, trusted, _) = match (group_key, genesis) {
+        (Some(key), _) => (key, GIVEN.to_owned(), None),
         (None, Some(path)) => key_in(path)?,
         (None, None) => {
             let error = anyhow!("give the group key to trust: --group-key KEY or --genesis FILE");
@@ -147,7 +170,12 @@ fn verify(
     };
     let randomness = shown
         .verify(&key)
-        .with_context(|| format!("{} does not verify", file.display()))
+        .with_context(|| {
+            format!(
+                "{} does not verify under the key of {trusted}",
+                file.display()
+            )
+        })
         .or_fail(Kind::Unverified)?;
     let verdict = VerifiedRound {
         verified: true,

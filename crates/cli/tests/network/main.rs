@@ -39,6 +39,7 @@ mod payees;
 mod paying;
 mod pinned;
 mod proof;
+mod randomness;
 mod replaced;
 mod reseat;
 mod seat;
