@@ -73,9 +73,9 @@ pub enum StartedError {
     /// The data directory is empty, and must not be.
     #[error(
         "{}: the data directory is empty or has no log, but a validator has run with this share before ({} says so). See that \
-         `data_dir` is right. If the log alone is gone, put it back, or move tables.redb and store-id away as well. If the directory \
-         was lost, or is restored from a backup or by `quorate db import`, start once with --lost-disk: the validator then asks the \
-         others what they hold from it before it proposes anything",
+         `data_dir` is right, and delete no earlier one: after a turn its `keys` has the only share. If the log alone is gone, put it \
+         back, or move tables.redb and store-id away as well. If the directory was lost, or is restored from a backup or by `quorate \
+         db import`, start once with --lost-disk: the validator then asks the others what they hold from it before it proposes anything",
         data_dir.display(), mark.display()
     )]
     DataLost {

@@ -143,8 +143,8 @@ fn with_shares(secrets: Secrets, config: &Config, waits: bool) -> Result<Secrets
         (true, false) => {
             let opened = secrets.open_shares(config, None);
             let story = format!(
-                "this validator has no share, nor has its data directory {}: see that `data_dir` is right. A newcomer waits for one with \
-                 --stand-by; a member that has lost its own, with --lost-disk",
+                "this validator has no share, nor has its data directory {}: see that `data_dir` is right, for after a turn the only \
+                 share is in its `keys`. A newcomer waits for one with --stand-by; a member that has lost its own, with --lost-disk",
                 config.data_dir.display()
             );
             opened.context(story).or_fail(Kind::File)

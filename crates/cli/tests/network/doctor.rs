@@ -115,7 +115,9 @@ fn what_is_wrong_with_files_and_listeners_is_named() {
     // The mark of a validator that has run, and no data.
     let mark = committee.path("validator-0/key/share.json.started");
     std::fs::write(&mark, "").unwrap();
-    doctor(&committee, |_| {}).names("fail", "the data directory is empty");
+    let empty = doctor(&committee, |_| {});
+    empty.names("fail", "the data directory is empty");
+    empty.names("fail", "its `keys` has the only share");
     assert!(
         !committee.path("validator-0/data").exists(),
         "nothing is changed"

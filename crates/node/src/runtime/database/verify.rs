@@ -279,7 +279,10 @@ fn certificates(
         }
     }
     // A validator keeps the last hundred heights or so in its log alone, and a start makes them from there.
-    let note = note.map(|note| format!("{note}; any newer ones are in the log alone"));
+    let note = Some(match note {
+        Some(note) => format!("{note}; any newer ones are in the log alone"),
+        None => "until the first checkpoint they are in the log alone".to_owned(),
+    });
     Ok(Good { checked, note })
 }
 

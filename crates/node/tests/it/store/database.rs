@@ -546,3 +546,14 @@ async fn a_chain_is_written_out_and_read_in_and_every_flipped_byte_is_found() {
     assert!(all.to > written.to);
     assert_eq!(checked(&checks, Part::Certificates), all.to.0);
 }
+
+#[tokio::test]
+async fn tables_without_a_checkpoint_say_where_certificates_are() {
+    let committee = Committee::new(1);
+    stop_all(vec![committee.start(0).await]).await;
+    let checks = verify(&committee, &committee.data_dir(0)).unwrap();
+    assert_good(&checks);
+    let found = checks.into_iter().find(|it| it.part == Part::Certificates);
+    let note = found.unwrap().note.unwrap();
+    assert!(note.contains("until the first checkpoint"), "{note}");
+}
