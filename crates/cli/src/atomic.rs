@@ -280,7 +280,7 @@ fn warn_of_void_cancel(transaction: &AtomicTransaction, network: &Facts) {
 
 /// Whoever signs asks no validator, and knows no epoch.
 fn warn_of_time(expiry: Epoch) {
-    /// Below any time since 2001 in seconds, and above any chain's epochs.
+    /// September 2001 in seconds, and far above any chain's epochs.
     const TIMES_FROM: u64 = 1_000_000_000;
     if expiry.0 >= TIMES_FROM {
         tell!(

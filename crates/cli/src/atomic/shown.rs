@@ -73,6 +73,8 @@ pub(super) struct Standing {
     never_commits: bool,
     /// Whether the shard decides, pays or gets. No other ever hears of it.
     has_part: bool,
+    #[serde(skip)]
+    decides: bool,
 }
 
 impl Standing {
@@ -111,6 +113,7 @@ impl Standing {
             may_be_forgotten,
             never_commits,
             has_part,
+            decides,
         }
     }
 
@@ -122,6 +125,7 @@ impl Standing {
             may_be_forgotten,
             never_commits,
             has_part,
+            decides,
         } = self;
         if !has_part {
             return format!(
@@ -129,9 +133,13 @@ impl Standing {
             );
         }
         if *may_be_forgotten {
+            let look = match decides {
+                true => "Look",
+                false => "Ask the decider, and if it cannot tell, look",
+            };
             return format!(
                 "status       {status}: it may have committed and been forgotten, for shard {shard} is in epoch {epoch}, past the \
-                 expiry. Look at the accounts before you pay again\n"
+                 expiry. {look} at the accounts before you pay again\n"
             );
         }
         if *never_commits && *status == "unknown" {

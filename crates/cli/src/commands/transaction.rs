@@ -345,6 +345,7 @@ pub(crate) async fn carry_out(
             let is_decided = is_rejected_with(&failure, RejectCode::AtomicDecided);
             let failure = match order {
                 Order::Cancel { .. } if is_decided => failure,
+                Order::Atomic { had_committed, .. } if *had_committed => failure,
                 Order::Atomic { expiry, .. } | Order::Cancel { expiry, .. } => {
                     with_epoch(failure, &client, *expiry).await
                 }

@@ -190,6 +190,8 @@ fn only_the_decider_in_the_epoch_after_the_expiry_proves_that_nothing_happened()
         assert_eq!(json["may_be_forgotten"], text.contains("may"), "{json}");
         let shown = Shown::new(&transaction, &network()).standing(standing);
         assert!(shown.text().contains(text), "{}", shown.text());
+        let refers = shown.text().contains("Ask the decider");
+        assert_eq!(refers, shard == 1 && status.is_none());
     }
 }
 

@@ -72,7 +72,7 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     let runs = busy && taken.iter().any(|(name, _)| *name == "peer");
     if busy && !runs {
         let says = format!(
-            "another process runs on {directory}, and does not listen where this configuration says: stop it, or correct data_dir"
+            "another process runs on {directory}, and does not listen where this configuration says: unless it starts or ends just now, stop it, or correct data_dir"
         );
         found.push(Finding::fail("data", says));
     }
