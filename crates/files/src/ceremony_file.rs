@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::genesis_file::PlanDocument;
 use crate::json_text as text;
+use crate::kind::{FileKind, OtherFile};
 use crate::plain::{Audience, Existing, WriteError, read_text, write_file};
 
 /// Version of an enrolment's layout.
@@ -61,18 +62,21 @@ pub enum CeremonyFileError {
         /// The file.
         path: PathBuf,
     },
-    /// The text is JSON of another kind.
-    #[error("{} is neither an enrolment nor a definition of a ceremony", path.display())]
-    OtherKind {
+    /// The text is JSON, and of neither kind.
+    #[error(
+        "{} is {}neither an enrolment nor a definition of a ceremony",
+        path.display(),
+        found.map(|found| format!("{found}, ")).unwrap_or_default()
+    )]
+    Neither {
         /// The file.
         path: PathBuf,
+        /// What it is, if that can be told.
+        found: Option<FileKind>,
     },
-    /// A key store is given in place of an enrolment.
-    #[error("{} is a key store, which its owner should keep: give the enrolment.json that `quorate ceremony enrol` wrote", path.display())]
-    Keystore {
-        /// The file.
-        path: PathBuf,
-    },
+    /// The file is of another kind.
+    #[error(transparent)]
+    OtherFile(#[from] OtherFile),
     /// The file's layout is of another version.
     #[error("{}: the layout has version {found}, this program knows up to {known}", path.display())]
     Version {
@@ -108,24 +112,25 @@ pub enum CeremonyFile {
     Definition(Box<Definition>),
 }
 
-/// Reads a file of either kind, told apart by fields that only one has. It is not verified.
+/// Reads a file of either kind. It is not verified.
 ///
 /// # Errors
 /// [`CeremonyFileError`]: about the kind that the file is of.
 pub fn read_any(path: &Path) -> Result<CeremonyFile, CeremonyFileError> {
     let text = read(path)?;
-    let fields: KindFields = from_json(&text, path, "enrolment or definition")?;
-    if fields.ceremony_id.or(fields.members).is_some() {
-        let definition = parse_definition(&text, path)?;
-        return Ok(CeremonyFile::Definition(Box::new(definition)));
+    let IgnoredAny = from_json(&text, path, "enrolment or definition")?;
+    match FileKind::of(&text) {
+        Some(FileKind::Definition) => {
+            parse_definition(&text, path).map(|it| CeremonyFile::Definition(Box::new(it)))
+        }
+        Some(FileKind::Enrolment) => {
+            parse_enrolment(&text, path).map(|it| CeremonyFile::Enrolment(Box::new(it)))
+        }
+        found => Err(CeremonyFileError::Neither {
+            path: path.to_owned(),
+            found,
+        }),
     }
-    if fields.encryption_key.or(fields.proof).is_some() {
-        return parse_enrolment(&text, path)
-            .map(|enrolment| CeremonyFile::Enrolment(Box::new(enrolment)));
-    }
-    Err(CeremonyFileError::OtherKind {
-        path: path.to_owned(),
-    })
 }
 
 /// Reads an enrolment. It is not verified.
@@ -141,17 +146,8 @@ pub fn read_enrolment(path: &Path) -> Result<Enrolment, CeremonyFileError> {
 /// # Errors
 /// [`CeremonyFileError`].
 pub fn parse_enrolment(text: &[u8], path: &Path) -> Result<Enrolment, CeremonyFileError> {
-    // A definition is refused for what it is, and not for its version.
-    let fields: KindFields = from_json(text, path, "enrolment")?;
-    if fields.crypto.is_some() {
-        let path = path.to_owned();
-        return Err(CeremonyFileError::Keystore { path });
-    }
-    let known = match fields.ceremony_id {
-        Some(_) => Definition::VERSION,
-        None => ENROLMENT_VERSION,
-    };
-    let document: EnrolmentDocument = parse(text, path, "enrolment", known)?;
+    let document: EnrolmentDocument = parse(text, path, "enrolment", ENROLMENT_VERSION)
+        .map_err(|error| FileKind::Enrolment.refusal(text, path, error))?;
     Ok(Enrolment {
         name: document.name,
         identity: document.identity,
@@ -198,7 +194,8 @@ pub fn read_definition(path: &Path) -> Result<Definition, CeremonyFileError> {
 /// # Errors
 /// [`CeremonyFileError`].
 pub fn parse_definition(text: &[u8], path: &Path) -> Result<Definition, CeremonyFileError> {
-    let document: DefinitionDocument = parse(text, path, "definition", Definition::VERSION)?;
+    let document: DefinitionDocument = parse(text, path, "definition", Definition::VERSION)
+        .map_err(|error| FileKind::Definition.refusal(text, path, error))?;
     let stated = document.ceremony_id;
     let definition = Definition::from(document);
     let computed = definition.ceremony_id();
@@ -289,16 +286,6 @@ fn to_text(document: &impl Serialize) -> String {
 #[derive(Deserialize)]
 struct Versioned {
     version: u16,
-}
-
-/// Fields by which the kinds are told apart.
-#[derive(Deserialize)]
-struct KindFields {
-    ceremony_id: Option<IgnoredAny>,
-    members: Option<IgnoredAny>,
-    encryption_key: Option<IgnoredAny>,
-    proof: Option<IgnoredAny>,
-    crypto: Option<IgnoredAny>,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -20,6 +20,7 @@ use toml::{Table, Value};
 
 use crate::address::{ListenAddress, check_reachable, check_url, own_address, parse_listener};
 use crate::keystore::{Keystore, PublicKey};
+use crate::kind::{FileKind, OtherFile};
 use crate::plain::read_text;
 
 /// Configuration of one validator.
@@ -184,7 +185,7 @@ pub enum LogFormat {
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be read.
-    #[error("cannot read the configuration {}: {source}", path.display())]
+    #[error("cannot read the configuration {}: {source}{}", path.display(), if_missing(source))]
     Read {
         /// The file.
         path: PathBuf,
@@ -198,6 +199,22 @@ pub enum ConfigError {
         path: PathBuf,
         /// Where and what.
         source: Box<toml::de::Error>,
+    },
+    /// The file is of another kind.
+    #[error(transparent)]
+    OtherFile(#[from] OtherFile),
+    /// A key of the whole file stands below a table's heading, where TOML takes it for one of that table.
+    #[error(
+        "{}: `{key}` stands below a heading, and so counts as a key of `{table}`: move it up, above the first heading",
+        path.display()
+    )]
+    BelowTable {
+        /// The file.
+        path: PathBuf,
+        /// The key.
+        key: &'static str,
+        /// The table that it stands in.
+        table: String,
     },
     /// Two listeners have the same address.
     #[error(
@@ -244,6 +261,15 @@ pub enum ConfigError {
         /// Its number.
         shard: u32,
     },
+}
+
+fn if_missing(error: &std::io::Error) -> &'static str {
+    match error.kind() {
+        std::io::ErrorKind::NotFound => {
+            ". Name another with --config; a first one comes from `quorate ceremony run --config`, `config new` or `config join`"
+        }
+        _ => "",
+    }
 }
 
 fn range_of(least: u64, most: u64) -> String {
@@ -342,9 +368,17 @@ impl Config {
     /// # Errors
     /// [`ConfigError`], but not [`ConfigError::Read`].
     pub fn parse(text: &str, path: &Path) -> Result<Self, ConfigError> {
-        let mut config: Self = toml::from_str(text).map_err(|source| ConfigError::Parse {
-            path: path.to_owned(),
-            source: Box::new(source),
+        let mut config: Self = toml::from_str(text).map_err(|source| {
+            let (file, source) = (path.to_owned(), Box::new(source));
+            let error = match keys::below_table(text) {
+                Some((key, table)) => ConfigError::BelowTable {
+                    path: file,
+                    key,
+                    table,
+                },
+                None => ConfigError::Parse { path: file, source },
+            };
+            FileKind::Configuration.refusal(text.as_bytes(), path, error)
         })?;
         config.check(path)?;
         let directory = path.parent().unwrap_or(Path::new(""));

@@ -20,11 +20,10 @@ use quorate_types::{
     IdentityKey, MarketGenesis, Member, Network, Rounds, RuleParameters, RulesNumber, ShardId,
     ThresholdKey,
 };
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use crate::json_text as text;
-use crate::keystore::Keystore;
+use crate::kind::FileKind;
 use crate::plain::{Audience, Existing, WriteError, read_text, write_file};
 use beacon::BeaconDocument;
 pub use error::GenesisFileError;
@@ -94,25 +93,20 @@ fn read_toml<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, GenesisFile
 /// # Errors
 /// [`GenesisFileError`].
 pub fn parse(text: &[u8], path: &Path) -> Result<Genesis, GenesisFileError> {
+    checked(text, path).map_err(|error| FileKind::Genesis.refusal(text, path, error))
+}
+
+fn checked(text: &[u8], path: &Path) -> Result<Genesis, GenesisFileError> {
     let refused = |source| GenesisFileError::Json {
         path: path.to_owned(),
         source,
     };
     let versioned = serde_json::from_slice(text);
-    let Versioned { version } = versioned.map_err(|error| match serde_json::from_slice(text) {
-        Ok(Pinned { .. }) => GenesisFileError::Pin {
-            path: path.to_owned(),
-        },
-        Err(_) => GenesisFileError::Foreign {
-            path: path.to_owned(),
-            source: error,
-        },
+    let Versioned { version } = versioned.map_err(|source| GenesisFileError::Foreign {
+        path: path.to_owned(),
+        source,
     })?;
     if version != VERSION {
-        if Keystore::parse(text, path).is_ok() {
-            let path = path.to_owned();
-            return Err(GenesisFileError::Keystore { path });
-        }
         return Err(GenesisFileError::Version {
             path: path.to_owned(),
             found: version,
@@ -161,13 +155,6 @@ pub fn write_new(genesis: &Genesis, path: &Path) -> Result<(), WriteError> {
 #[derive(Deserialize)]
 struct Versioned {
     version: u32,
-}
-
-/// The field by which a pin is told from a damaged file.
-#[derive(Deserialize)]
-struct Pinned {
-    #[serde(rename = "groupKey")]
-    _key: IgnoredAny,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -46,6 +46,7 @@ use quorate_types::{EncryptionKey, IdentityKey, ThresholdKey};
 use rand_core::CryptoRng;
 use zeroize::Zeroizing;
 
+use crate::kind::FileKind;
 use crate::plain::{Audience, Existing, WriteError, write_file};
 
 pub use cipher::{SCRYPT_LOG2_DEFAULT, SCRYPT_LOG2_DEVNET, ScryptCost, ScryptCostError};
@@ -226,7 +227,8 @@ impl Keystore {
     /// # Errors
     /// [`KeystoreError`], but none of reading.
     pub fn parse(text: &[u8], path: &Path) -> Result<Self, KeystoreError> {
-        let document = Document::parse(text, path)?;
+        let document = Document::parse(text, path)
+            .map_err(|error| FileKind::Keystore.refusal(text, path, error))?;
         let public = document
             .public_key()
             .map_err(|source| KeystoreError::Malformed {

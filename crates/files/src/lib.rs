@@ -9,10 +9,12 @@ pub mod config;
 pub mod genesis_file;
 mod json_text;
 pub mod keystore;
+mod kind;
 mod plain;
 pub mod seat;
 pub mod secrets;
 
+pub use kind::{FileKind, OtherFile};
 pub use plain::{
     Audience, Existing, WriteError, is_unfinished, read_text, text, write_file, write_file_with,
 };

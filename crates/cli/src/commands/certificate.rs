@@ -12,7 +12,7 @@ use quorate_console::losses::{Asking, NotVoid, remind};
 use quorate_console::time::time_of;
 use quorate_console::trust::{GIVEN, Trust};
 use quorate_console::{output, tell};
-use quorate_files::{genesis_file, text};
+use quorate_files::{FileKind, genesis_file, text};
 use quorate_light::TrustedBeacon;
 use quorate_types::{
     Certificate, Encode, EpochProof, Header, Height, ProofBundle, ShardId, ThresholdKey,
@@ -176,6 +176,7 @@ fn read(file: &Path) -> anyhow::Result<ShownCertificate> {
     }
     serde_json::from_str(text)
         .with_context(|| format!("{name} is not what `quorate certificate show --json` prints"))
+        .map_err(|error| FileKind::Certificate.refusal(&bytes, file, error))
 }
 
 /// A file that agrees with itself. Its signature is not verified.

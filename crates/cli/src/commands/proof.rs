@@ -12,7 +12,7 @@ use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::{Asking, remind};
 use quorate_console::trust::{GIVEN, Trust, unverified};
-use quorate_files::{Audience, Existing, text, write_file};
+use quorate_files::{Audience, Existing, FileKind, text, write_file};
 use quorate_light::{TrustedBeacon, VerifiedBundle};
 use quorate_rpc::ledger::v1::GetProofRequest;
 use quorate_rpc::ledger::v1::get_proof_request::Subject;
@@ -24,7 +24,6 @@ use quorate_types::{
 use self::shown::print;
 use super::account::hint_if_key;
 use crate::args::{ProofCommand, ProofGetArgs, ProofSubject};
-use crate::shown::ShownCertificate;
 
 pub(crate) async fn run(command: ProofCommand, endpoint: &str, json: bool) -> Result<(), Failure> {
     match command {
@@ -213,13 +212,14 @@ fn no_proof(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
     if bytes.is_empty() {
         return anyhow!("{name} is empty: get it again");
     }
-    if text(bytes).is_ok_and(|text| serde_json::from_str::<ShownCertificate>(text).is_ok()) {
+    if FileKind::of(bytes) == Some(FileKind::Certificate) {
         return anyhow!("{name} is a certificate: `quorate certificate verify` checks it");
     }
     if text(bytes).is_ok_and(|text| text.trim_start().starts_with('{')) {
-        return anyhow!(
+        let error = anyhow!(
             "{name} looks like JSON: a proof is the file that `quorate proof get` writes to --out"
         );
+        return FileKind::Proof.refusal(bytes, file, error);
     }
     if Certificate::from_bytes(bytes).is_ok() {
         return anyhow!(

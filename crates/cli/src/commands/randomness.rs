@@ -8,8 +8,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::time::date_of;
 use quorate_console::trust::{GIVEN, Trust};
 use quorate_console::{output, tell};
-use quorate_files::genesis_file;
-use quorate_files::read_text;
+use quorate_files::{FileKind, genesis_file, read_text};
 use quorate_light::verify_message;
 use quorate_node::time::unix_millis;
 use quorate_types::{RandomRound, Rounds, Signature, ThresholdKey};
@@ -159,6 +158,7 @@ fn verify(
         .or_fail(Kind::File)?;
     let shown: ShownRound = serde_json::from_str(&text)
         .with_context(|| format!("{} is no round of randomness", file.display()))
+        .map_err(|error| FileKind::Round.refusal(text.as_bytes(), file, error))
         .or_fail(Kind::File)?;
     let (key, trusted, _) = match (group_key, genesis) {
         (Some(key), _) => (key, GIVEN.to_owned(), None),

@@ -31,14 +31,6 @@ fn a_new_identity_can_be_shown_without_its_passphrase() {
 }
 
 #[test]
-fn a_key_store_is_no_genesis_of_a_later_version() {
-    let desk = Desk::new();
-    desk.identity("keys");
-    desk.run(&["genesis", "show", "keys/identity.json"])
-        .fails(3, &["identity.json is a key store"]);
-}
-
-#[test]
 fn keys_need_a_safe_passphrase_and_a_place() {
     let desk = Desk::new();
     desk.run(&["keys", "new", "--out", "."])
@@ -72,7 +64,7 @@ fn keys_need_a_safe_passphrase_and_a_place() {
 fn bad_configurations_are_refused_with_line_and_remedy() {
     let desk = Desk::new();
     desk.run(&["run", "--config", "missing.toml"])
-        .fails(3, &["missing.toml"]);
+        .fails(3, &["missing.toml", "config new"]);
     desk.write(
         "typo.toml",
         "data_dir = \"x\"\n[listen]\npubic = \"127.0.0.1:1\"\n",

@@ -32,12 +32,15 @@ fn a_seed_becomes_a_key_store_that_opens() {
 fn what_is_not_the_payees_secret_is_neither_stored_nor_shown() {
     let desk = Desk::new();
     let (prefixed, long) = (format!("0x{SEED}"), format!("{SEED}00"));
+    desk.identity("keys");
+    let keystore = std::fs::read_to_string(desk.path("keys/identity.json")).unwrap();
     for (content, mode, said) in [
         (SEED, 0o644, "chmod 600"),
         (KEY, 0o600, "is not the secret key of that payee"),
         (&SEED[..62], 0o600, "64 hexadecimal digits"),
         (&prefixed, 0o600, "without 0x"),
         (&long, 0o600, "64 hexadecimal digits"),
+        (&keystore, 0o600, "needs no import"),
     ] {
         let ran = import(&desk, content, mode);
         ran.fails(3, &["seed", said]);

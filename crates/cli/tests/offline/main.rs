@@ -13,6 +13,7 @@ mod kept;
 mod laid_out;
 mod manual;
 mod margin;
+mod mistaken;
 mod passphrase;
 mod proof;
 mod settle;

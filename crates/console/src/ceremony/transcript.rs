@@ -8,7 +8,7 @@ use anyhow::{Context, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate_ceremony::Threads;
 use quorate_dkg::{Transcript, VerifiedTranscript};
-use quorate_files::{Audience, Existing, write_file};
+use quorate_files::{Audience, Existing, FileKind, write_file};
 use quorate_types::{Decode, Encode};
 
 use crate::failure::{Failure, Kind, OrFail};
@@ -24,6 +24,7 @@ pub fn read(path: &Path) -> Result<Transcript, Failure> {
             let shown = path.display();
             format!("{shown} is no transcript, or was cut off or changed")
         })
+        .map_err(|error| FileKind::Transcript.refusal(&bytes, path, error))
         .or_fail(Kind::Unverified)
 }
 

@@ -131,6 +131,19 @@ pub const KEYS: &[Key] = &[
     key("log.format", "`\"json\"` gives an object a line"),
 ];
 
+/// A key of the whole file that a text has in a table, and that table: where a line ends up that is added at the end.
+pub(super) fn below_table(text: &str) -> Option<(&'static str, String)> {
+    let file: Table = text.parse().ok()?;
+    file.into_iter().find_map(|(name, value)| {
+        let tables = match value {
+            Value::Array(entries) => entries,
+            other => vec![other],
+        };
+        let is_below = |key: &&str| tables.iter().any(|table| table.get(key).is_some());
+        Some((KEYS.iter().map(|key| key.name).find(is_below)?, name))
+    })
+}
+
 /// Longest line of a comment, in characters.
 const COMMENT_WIDTH: usize = 100;
 

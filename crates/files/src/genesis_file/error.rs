@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use quorate_types::{ChainId, GenesisError};
 
 use super::{GENESIS_BYTES_MAX, VERSION};
+use crate::kind::OtherFile;
 
 /// Why a genesis file is refused.
 #[derive(Debug, thiserror::Error)]
@@ -33,18 +34,9 @@ pub enum GenesisFileError {
         /// Its length.
         found: u64,
     },
-    /// The file is what `quorate genesis show --pin` prints.
-    #[error("{} is a pin for light clients, not a genesis file", path.display())]
-    Pin {
-        /// The file.
-        path: PathBuf,
-    },
-    /// The file is a key store.
-    #[error("{} is a key store, not a genesis file", path.display())]
-    Keystore {
-        /// The file.
-        path: PathBuf,
-    },
+    /// The file is of another kind.
+    #[error(transparent)]
+    OtherFile(#[from] OtherFile),
     /// The text is no JSON, or has no version.
     #[error(
         "{} is no genesis file, or is cut short ({source}): that is the JSON which `quorate genesis new` writes",

@@ -8,6 +8,7 @@ use quorate_crypto::ScalarError;
 use super::document::MalformedKeystore;
 use super::passphrase::{PASSPHRASE_CREDENTIAL, PASSPHRASE_FILE_VARIABLE};
 use super::{KeyKind, VERSION};
+use crate::kind::OtherFile;
 use crate::plain::WriteError;
 
 /// Why a key store or its passphrase is refused.
@@ -51,6 +52,9 @@ pub enum KeystoreError {
         /// The file.
         path: PathBuf,
     },
+    /// The file is of another kind.
+    #[error(transparent)]
+    OtherFile(#[from] OtherFile),
     /// The file is of a later version of the layout, or an unknown one.
     #[error(
         "{} has version {found} of the key store layout, this program knows {VERSION}: if it is a key store at all, use a newer program",

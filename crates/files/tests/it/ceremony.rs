@@ -140,7 +140,7 @@ fn changed_definitions_are_noticed_and_other_text_is_refused() {
     let cut = parse_definition(&text.as_bytes()[..text.len() / 2], path).unwrap_err();
     std::assert_matches!(cut, CeremonyFileError::Truncated { .. });
     let mixed = parse_enrolment(text.as_bytes(), path).unwrap_err();
-    std::assert_matches!(mixed, CeremonyFileError::Json { .. });
+    std::assert_matches!(mixed, CeremonyFileError::OtherFile(_));
     let enrolled = enrolment_text(&enrolment(1));
     assert!(enrolled.ends_with("}\n"));
     let missing = read_definition(Path::new("missing/ceremony.json")).unwrap_err();

@@ -163,6 +163,17 @@ fn values_that_cannot_work_are_refused() {
 }
 
 #[test]
+fn a_line_that_is_added_at_the_end_is_sent_above_the_tables() {
+    let peer = format!("[[peers]]\nidentity = \"{KEY}\"\naddress = \"a:1\"\n");
+    for (above, name) in [("[log]\n", "log"), (&peer, "peers")] {
+        let refused = parse(&format!("{above}enrol_at = \"http://a:7100\"\n"));
+        std::assert_matches!(refused, Err(ConfigError::BelowTable { key: "enrol_at", table, .. }) if table == name);
+    }
+    let misspelt = parse("[log]\nlevle = \"info\"\n");
+    std::assert_matches!(misspelt, Err(ConfigError::Parse { .. }));
+}
+
+#[test]
 fn other_shards_are_named_once_with_endpoints_that_can_be_asked() {
     let entry = |urls: &str| format!("[[shards]]\nshard = 2\nendpoints = [{urls}]\n");
     let good = entry("\"https://a.example\", \"http://b:7100\"");
