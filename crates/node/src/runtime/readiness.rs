@@ -41,6 +41,8 @@ pub(crate) enum Wait {
     OwnBlock(u64),
     /// No height was certified since the start.
     FirstHeight,
+    /// Those that were had been certified before the start too.
+    NewHeight,
     /// None was for so many seconds.
     NextHeight(u64),
 }
@@ -62,6 +64,7 @@ impl fmt::Display for Wait {
                 "the others to pass the rounds that it may have signed, up to {round}"
             ),
             Self::FirstHeight => f.write_str("the first height to be certified since its start"),
+            Self::NewHeight => f.write_str("a new height: those so far are from before its start"),
             Self::NextHeight(seconds) => write!(
                 f,
                 "the next height to be certified: for {seconds} s too few validators have signed"
@@ -162,7 +165,7 @@ impl Vitals {
     /// What it waits for until it is past the height that it owes: up to there, heights come on a chain that stands as well.
     fn short_of(&self, faults: usize, certified: Height) -> Option<Wait> {
         match self.owed(faults)?.checked_sub(certified.0)? {
-            0 => Some(Wait::FirstHeight),
+            0 => Some(Wait::NewHeight),
             lacks => Some(Wait::Heights(lacks)),
         }
     }
@@ -254,7 +257,7 @@ mod tests {
         vitals.tell(ValidatorIndex(1), Height(60));
         vitals.tell(ValidatorIndex(2), Height(60));
         let waits = [58, 60, 61].map(|certified| vitals.short_of(1, Height(certified)));
-        let (lacks, stands) = (Wait::Heights(2), Wait::FirstHeight);
+        let (lacks, stands) = (Wait::Heights(2), Wait::NewHeight);
         assert_eq!(waits, [Some(lacks), Some(stands), None]);
     }
 
