@@ -50,7 +50,7 @@ pub(crate) use certificate::{CertificateCommand, FollowArgs};
 pub(crate) use chain::ChainArgs;
 pub(crate) use committee::{CommitteeCommand, CommitteeDrawArgs, CommitteePlanArgs};
 pub(crate) use config::{ConfigCommand, ConfigFileArgs, ConfigJoinArgs, ConfigNewArgs};
-pub(crate) use db::{DbCommand, DbPruneArgs, DbVerifyArgs};
+pub(crate) use db::{DbAccountsArgs, DbCommand, DbPruneArgs, DbVerifyArgs};
 pub(crate) use epoch::{EpochCommand, NameArgs, NextArgs, SeatArgs, TurnArgs};
 pub(crate) use ethereum::{
     EthereumCommand, EthereumRelayArgs, EthereumSettingsArgs, EthereumStatusArgs,
@@ -190,7 +190,7 @@ pub(crate) enum Command {
     /// Opens a page on this machine that follows the chain and looks things up. The browser verifies all that it shows; the validator
     /// behind it is trusted with nothing.
     Explore(ExploreArgs),
-    /// Checks, prunes, writes out and reads in the data directory of a validator that does not run.
+    /// Checks, prunes, writes out and reads in the data directory of a validator that does not run, and adds up the accounts that it has written out.
     #[command(subcommand)]
     Db(DbCommand),
     /// Carries what shards say to each other; trusted with nothing, and as many as you like.

@@ -36,7 +36,9 @@ impl Shards {
     /// Reads them from any shard's genesis.
     pub fn of(genesis: &Genesis) -> anyhow::Result<Self> {
         let network = genesis.network.clone();
-        let network = network.context("the genesis is that of a network of one shard")?;
+        let network = network.context(
+            "this is the genesis of a chain that stands alone, and not of a shard of a network",
+        )?;
         let mut keys = BTreeMap::new();
         let beacon = network.beacon.as_ref().map(|_| ShardId::BEACON);
         for shard in beacon.into_iter().chain(network.numbers()) {

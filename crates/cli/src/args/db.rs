@@ -16,7 +16,9 @@ pub(crate) enum DbCommand {
     Prune(DbPruneArgs),
     /// Writes headers and certificates, and the state if wanted, into one file that proves itself.
     Export(DbExportArgs),
-    /// Reads the certificates of such a file into a data directory without a store; everything in it is verified. The validator then
+    /// Verifies a file that `export --state` wrote, and adds up its accounts: they must hold each asset's supply, less fees.
+    Accounts(DbAccountsArgs),
+    /// Reads the certificates of an exported file into a data directory without a store; everything in it is verified. The validator then
     /// joins the others as one that was away, and fetches no history that it has.
     Import(DbImportArgs),
 }
@@ -37,6 +39,18 @@ pub(crate) struct DbVerifyArgs {
     /// The genesis file that an exported file is checked against, or that the configuration's must equal.
     #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS", value_parser = WithSource(PathBufValueParser::new()))]
     pub(crate) genesis: Option<Sourced<PathBuf>>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DbAccountsArgs {
+    /// The exported file.
+    pub(crate) file: PathBuf,
+    /// The genesis file that it is checked against.
+    #[arg(long, value_name = "FILE", env = "QUORATE_GENESIS")]
+    pub(crate) genesis: PathBuf,
+    /// Also print what each account has.
+    #[arg(long)]
+    pub(crate) list: bool,
 }
 
 #[derive(Debug, Args)]

@@ -1,5 +1,7 @@
 //! `quorate db`: a stopped validator's data directory.
 
+mod accounts;
+
 use std::io::IsTerminal;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -16,7 +18,7 @@ use quorate_node::database::{self, Check, DatabaseError, Directory, FileSummary,
 use quorate_types::{Genesis, IdentityKey};
 use serde::Serialize;
 
-use crate::args::{DbCommand, DbPruneArgs, DbVerifyArgs};
+use crate::args::{DbAccountsArgs, DbCommand, DbPruneArgs, DbVerifyArgs};
 
 /// How often long work says how far it is.
 const TELL: Duration = Duration::from_secs(1);
@@ -24,6 +26,7 @@ const TELL: Duration = Duration::from_secs(1);
 pub(crate) fn run(command: DbCommand, json: bool) -> Result<(), Failure> {
     match command {
         DbCommand::Verify(args) => verify(&args, json),
+        DbCommand::Accounts(args) => accounts(&args, json),
         DbCommand::Prune(args) => prune(&args, json),
         DbCommand::Export(args) => {
             let place = Place::read(&args.config)?;
@@ -108,6 +111,7 @@ fn failed(error: DatabaseError) -> Failure {
         | DatabaseError::Write(_)
         | DatabaseError::Io { .. }
         | DatabaseError::NotExport { .. }
+        | DatabaseError::NoState { .. }
         | DatabaseError::ForeignFile { .. } => Kind::File,
     };
     Failure::new(kind, error)
@@ -197,6 +201,13 @@ fn verify(args: &DbVerifyArgs, json: bool) -> Result<(), Failure> {
             anyhow!("{}: {fault}", place.config.data_dir.display()),
         )),
     }
+}
+
+fn accounts(args: &DbAccountsArgs, json: bool) -> Result<(), Failure> {
+    let genesis = genesis_file::read(&args.genesis).or_fail(Kind::File)?;
+    accounts::require_payments(&genesis).or_fail(Kind::File)?;
+    let state = database::read_state(&genesis, &args.file, &mut told()).map_err(failed)?;
+    accounts::add_up(&genesis, &state, args.list, json)
 }
 
 fn shown_check(check: &Check) -> ShownCheck {

@@ -5,6 +5,7 @@ use std::os::unix::fs::FileExt;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_files::genesis_file;
+use quorate_types::AccountId;
 use quorate_validator::CHECKPOINT_HEIGHTS;
 use serde_json::Value;
 
@@ -39,6 +40,34 @@ fn go_by_another_genesis(committee: &Committee, config: &str) {
         output.status.success() && story.contains("other.json"),
         "{story}"
     );
+}
+
+/// An auditor adds up the accounts of an export that has them.
+fn add_up(committee: &Committee, config: &str, without_state: &str) {
+    let [file, genesis, other] = ["state.export", "genesis.json", "other.json"]
+        .map(|name| committee.path(name).display().to_string());
+    let (code, _, story) = db(&["export", "--config", config, "--out", &file, "--state"]);
+    assert_eq!(code, Some(0), "{story}");
+    let (code, facts, story) = db(&["accounts", &file, "--genesis", &genesis, "--list", "--json"]);
+    assert_eq!(code, Some(0), "{story}");
+    let facts: Value = serde_json::from_str(&facts).unwrap();
+    let first = genesis_file::read(genesis.as_ref()).unwrap();
+    let atoms: u128 = first.allocations.iter().map(|it| it.amount).sum();
+    for field in ["free", "supply", "allocated"] {
+        assert_eq!(facts["assets"][0][field], atoms.to_string(), "{facts}");
+    }
+    let listed = facts["balances"].as_array().unwrap();
+    assert_eq!(listed.len(), first.allocations.len());
+    let one = first.allocations[0];
+    let id = AccountId::derive(&one.owner, one.sub).to_hex();
+    let found = listed.iter().find(|it| it["account"] == id).unwrap();
+    assert_eq!(found["free"], one.amount.to_string());
+
+    let (code, _, story) = db(&["accounts", without_state, "--genesis", &genesis]);
+    assert!(code == Some(3) && story.contains("--state"), "{story}");
+    let (code, _, story) = db(&["accounts", &file, "--genesis", &other]);
+    let chain = first.chain_id().to_hex();
+    assert!(code == Some(3) && story.contains(&chain), "{story}");
 }
 
 /// What was read in verifies, and is written out as it came.
@@ -119,6 +148,7 @@ async fn a_directory_is_checked_written_out_and_read_in() {
     let (code, checked, story) = db(&check);
     assert_eq!(code, Some(0), "{story}");
     assert_eq!(serde_json::from_str::<Value>(&checked).unwrap(), facts);
+    add_up(&committee, &config, &file);
 
     let config = committee.config(3).display().to_string();
     let (code, _, story) = db(&["import", "--config", &config, &file]);

@@ -27,8 +27,8 @@ use quorate_store::tables::{Batch, Tables, TablesError};
 use quorate_store::wal::WalError;
 use quorate_sync::{Keys, Root, Term};
 use quorate_types::{
-    BlockRef, Certificate, CodecError, Decode, Encode, Epoch, EpochProof, Genesis, Header, Height,
-    IdentityKey, Reader, SortedMap, StateKey, encode_list,
+    BlockRef, Certificate, ChainId, CodecError, Decode, Encode, Epoch, EpochProof, Genesis, Header,
+    Height, IdentityKey, Reader, SortedMap, StateKey, encode_list,
 };
 use quorate_validator::LoggedError;
 
@@ -135,8 +135,19 @@ pub enum DatabaseError {
         path: PathBuf,
     },
     /// The file is another chain's.
-    #[error("{}: the file is of another chain", path.display())]
+    #[error(
+        "{}: the file is of another chain, {chain}: give that one's genesis file. In a network each shard has its own",
+        path.display()
+    )]
     ForeignFile {
+        /// The file.
+        path: PathBuf,
+        /// The chain that it names.
+        chain: ChainId,
+    },
+    /// The file has certificates alone.
+    #[error("{} has no state: write it with `quorate db export --state`", path.display())]
+    NoState {
         /// The file.
         path: PathBuf,
     },
@@ -252,7 +263,7 @@ pub enum Fault {
     #[error("what begins here is cut off: get the file again")]
     CutOff,
     /// The file has something behind its end, or something in it cannot be decoded.
-    #[error("malformed")]
+    #[error("malformed, or more than belongs there: get the file again, and change nothing in it")]
     Malformed,
     /// The hash at the end is not that of the content.
     #[error("the content is not what the hash at the end says")]

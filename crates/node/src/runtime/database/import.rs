@@ -51,16 +51,16 @@ pub struct ExportedState {
     pub vouched: Option<EpochProof>,
 }
 
-/// Verifies a file against a genesis, and reads its state. `None` if it was written without one.
+/// Verifies a file against a genesis, and reads its state.
 ///
 /// # Errors
-/// As [`check_file`].
+/// [`DatabaseError::NoState`], and as [`check_file`].
 #[inline]
 pub fn read_state(
     genesis: &Genesis,
     file: &Path,
     progress: Progress<'_>,
-) -> Result<Option<ExportedState>, DatabaseError> {
+) -> Result<ExportedState, DatabaseError> {
     let mut entries = Vec::new();
     let found = read(
         genesis,
@@ -76,7 +76,9 @@ pub fn read_state(
         certificate,
         entries,
     });
-    Ok(state)
+    state.ok_or_else(|| DatabaseError::NoState {
+        path: file.to_owned(),
+    })
 }
 
 /// Reads the certificates of a file into a data directory without a store, which then holds the chain's history and no state: its
@@ -311,6 +313,7 @@ impl Source<'_> {
         if chain != genesis.chain_id() {
             return Err(DatabaseError::ForeignFile {
                 path: self.path.to_owned(),
+                chain,
             });
         }
         let state = (state != Height(0)).then_some(state);

@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use anyhow::Context;
 use clap::Args;
 use quorate_console::beacon::{key_of, read_network};
 use quorate_console::bundle::{Verdict, verify_under, vouched};
@@ -52,12 +51,6 @@ impl ExportArgs {
             notes.progress(&format!("checking the export: {what} {done} of {all}"));
         };
         let exported = read_state(&genesis, &self.file, &mut told).map_err(failed)?;
-        let exported = exported
-            .with_context(|| {
-                let file = self.file.display();
-                format!("{file} has no state: write it with `quorate db export --state`")
-            })
-            .or_fail(Kind::File)?;
         Ok((genesis, exported))
     }
 

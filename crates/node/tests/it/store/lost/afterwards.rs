@@ -131,7 +131,7 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
     let (path, file) = (place.join("0"), place.join("export"));
     database::export(&loss.directory(&path), &file, true, &mut |_, _, _| ()).unwrap();
     let state = database::read_state(&loss.shard.genesis, &file, &mut |_, _, _| ());
-    assert!(state.unwrap().unwrap().vouched.is_some());
+    assert!(state.unwrap().vouched.is_some());
 
     // The first term's store does not join, and neither does its export.
     let (stored, imported) = (loss.copy(&[0]), loss.copy(&[]));
