@@ -56,6 +56,7 @@ def signing_bytes(header):
 def verify(shown, trusted_key):
     message = bytes.fromhex(shown["signing_bytes"])
     require(shown["dst"] == DST, "another ciphersuite")
+    require(len(trusted_key) == 192, "the key to trust has 192 hexadecimal digits: `group_key` of the genesis file")
     require(shown["group_public_key"] == trusted_key, "another group's certificate")
     require(signing_bytes(shown["header"]) == message, "the message is not the header's")
     key, signature = bytes.fromhex(trusted_key), bytes.fromhex(shown["signature"])
@@ -71,7 +72,7 @@ def verify(shown, trusted_key):
 
 
 try:
-    certificate = json.load(sys.stdin)
+    certificate = json.loads(sys.stdin.buffer.read())
     verify(certificate, sys.argv[1] if len(sys.argv) > 1 else certificate["group_public_key"])
 except Exception as error:  # Whatever is wrong with the input, it is not a good certificate.
     sys.exit(f"refused: {error!r}")

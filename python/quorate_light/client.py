@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+from os import PathLike
 from typing import Any, Mapping, Union
 
 from ._native import Key
 from .claim import Proved
+from .error import ProofError
 
 
 class LightClient:
@@ -49,7 +51,11 @@ class LightClient:
         :raises ProofError: with the code ``group-key`` if the key in it is not usable
         """
         if isinstance(pin, (str, bytes)):
-            pin = json.loads(pin)
+            pin = _parsed(pin)
+        if isinstance(pin, PathLike):
+            raise TypeError("give the pin's text, not its path: path.read_text()")
+        if "group_key" in pin and "members" in pin:
+            raise ValueError("this is a genesis file: `quorate genesis show --pin FILE` prints its pin")
         try:
             if "network" in pin:
                 return cls.beacon(network=pin["network"], group_key=pin["groupKey"])
@@ -62,4 +68,23 @@ class LightClient:
 
         :raises ProofError: if it proves nothing
         """
-        return self._key.verify(bytes(memoryview(file)))
+        if isinstance(file, (str, PathLike)):
+            raise TypeError("give the file's bytes, not its name or text: Path(name).read_bytes()")
+        content = bytes(memoryview(file))
+        try:
+            return self._key.verify(content)
+        except ProofError as error:
+            if error.code == "no-record":
+                raise ProofError(error.code, f"{error}: `beacon=` of fetch_proof, `--beacon` of `quorate proof get`") from None
+            if error.code == "malformed" and content.lstrip().startswith(b"{"):
+                raise ProofError(error.code, "this looks like JSON: a proof is what `quorate proof get` writes to --out") from None
+            raise
+
+
+def _parsed(text: Union[str, bytes]) -> Any:
+    """JSON, also behind a byte-order mark: `json` takes that in bytes alone."""
+    try:
+        return json.loads(text.removeprefix("\ufeff") if isinstance(text, str) else text)
+    except json.JSONDecodeError as error:
+        why = f"{error.msg} (a pin is the text that `quorate genesis show --pin` prints, not a file's name)"
+        raise json.JSONDecodeError(why, error.doc, error.pos) from None

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import struct
+from errno import ECONNRESET
 from http.client import HTTPException
 from typing import Optional
 from urllib.error import HTTPError
 from urllib.parse import quote
 from urllib.request import HTTPRedirectHandler, build_opener
+
+from .payee import Payee
 
 BYTES_MAX = 16 * 1024 * 1024
 """Files are a few thousand bytes long; receipts of the largest operations have some million."""
@@ -55,6 +58,8 @@ def fetch_proof(
     """
     if receipt is not None and (account is not None or height is not None):
         raise ValueError("a receipt is asked for by itself")
+    if isinstance(account, Payee):
+        raise TypeError("give the account's id: payee.account")
     if receipt is not None:
         path = f"receipt/{quote(receipt, safe='')}"
     elif account is not None:
@@ -79,8 +84,8 @@ def _get(url: str, path: str, timeout: float) -> bytes:
         raise ValueError("a validator's address begins with http:// or https://")
     try:
         return _read(url, path, timeout)
-    except OSError:
-        raise  # A connection that is closed without an answer is an `HTTPException`, too.
+    except ConnectionResetError as error:  # A connection that is closed without an answer is an `HTTPException`, too.
+        raise ConnectionResetError(ECONNRESET, f"{url} hangs up: is that `listen.http`, and not the listener for gRPC?") from error
     except HTTPException as error:
         raise FetchError(502, f"no HTTP answer from {url}: {type(error).__name__}") from error
 

@@ -7,9 +7,10 @@ import time
 import unittest
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any, Callable, Dict, List, Tuple, Type
 
-from quorate_light import FetchError, Finality, LightClient, ProofError, fetch_proof
+from quorate_light import FetchError, Finality, LightClient, ProofError, fetch_proof, read_payee
+from quorate_light.orders import Signer
 
 VECTORS = json.loads((Path(__file__).parents[2] / "docs/vectors/light.json").read_text())
 
@@ -53,6 +54,28 @@ class Pins(unittest.TestCase):
         self.assertEqual(str(refused.exception), "unusable group key: the identity")
         with self.assertRaises(TypeError):
             LightClient.of(ALONE["pin"]).verify(ALONE["file"])
+
+    def test_a_marked_text_is_the_same_pin(self) -> None:
+        marked = "\ufeff" + json.dumps(ALONE["pin"])
+        for pin in (marked, marked.encode()):
+            self.assertIsInstance(LightClient.of(pin).verify(FILE), Finality)
+
+    def test_slips_are_told_what_to_give(self) -> None:
+        client = LightClient.of(ALONE["pin"])
+        path: Any = Path("pin.json")
+        payee: Any = read_payee(Signer(bytes(32)).payee)
+        slips: List[Tuple[Callable[[], object], Type[Exception], str]] = [
+            (lambda: LightClient.of("pin.json"), json.JSONDecodeError, "not a file's name"),
+            (lambda: LightClient.of(path), TypeError, "read_text"),
+            (lambda: LightClient.of({"group_key": "", "members": []}), ValueError, "is a genesis file"),
+            (lambda: client.verify(path), TypeError, "read_bytes"),
+            (lambda: client.verify(b'{"header": {}}'), ProofError, "looks like JSON"),
+            (lambda: LightClient.of(BEACON["pin"]).verify(FILE), ProofError, "`beacon=`"),
+            (lambda: fetch_proof("", account=payee), TypeError, "payee.account"),
+        ]
+        for slip, kind, advice in slips:
+            with self.subTest(advice), self.assertRaisesRegex(kind, advice):
+                slip()
 
 
 class Threads(unittest.TestCase):
@@ -152,7 +175,7 @@ class Fetching(unittest.TestCase):
         for height in (3, 4, 5):
             with self.subTest(height), self.assertRaisesRegex(FetchError, "no HTTP"):
                 fetch_proof(self.url, height=height)
-        with self.assertRaises(OSError):
+        with self.assertRaisesRegex(OSError, "listen.http"):
             fetch_proof(self.url, height=6)
 
     def test_wrong(self) -> None:
