@@ -39,8 +39,9 @@ pub(crate) fn run(args: &EnrolArgs, json: bool) -> Result<(), Failure> {
     }
     if file.exists() {
         let error = anyhow!(
-            "{} exists already, and stays as it is: it is for the organiser. An encryption key serves one ceremony: for the next one \
-             enrol in another directory (--out DIR), and keep your identity with --identity-keystore FILE",
+            "{} exists already, and stays as it is: it is for the organiser. To correct its name or address before a ceremony runs, \
+             remove it and enrol again. An encryption key serves one ceremony: for the next one enrol in another directory (--out DIR), \
+             and keep your identity with --identity-keystore FILE",
             file.display()
         );
         return Err(Failure::new(Kind::File, error));

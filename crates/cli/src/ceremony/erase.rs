@@ -37,8 +37,14 @@ pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     let given = args.transcript.clone();
     let file = given.unwrap_or_else(|| directory.transcript());
     if !file.exists() {
+        let advice = match directory.ceremony.is_reshare() {
+            true => "Copy the one there that `reshare finish` wrote, or name it with --transcript",
+            false => {
+                "Run the ceremony to its end; if it is done, --dir names another attempt's directory"
+            }
+        };
         let error = anyhow!(
-            "there is no {}: without a verified transcript the encryption key is still needed",
+            "there is no {}: without a verified transcript the encryption key is still needed. {advice}",
             file.display()
         );
         return Err(Failure::new(Kind::Incomplete, error));

@@ -88,7 +88,8 @@ impl Joining<'_> {
         let encryption = keys::encryption(self.encryption, &passphrase)?;
         ensure!(
             encryption.public() == enrolled.encryption_key,
-            "{} is not the encryption key that {} enrolled with",
+            "{} is not the encryption key that {} enrolled with. After enrolling again in another directory, name that one's: \
+             `quorate ceremony join --encryption-keystore FILE ...`, then `ceremony run` without --definition",
             self.encryption.display(),
             enrolled.name
         );

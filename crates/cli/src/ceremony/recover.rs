@@ -8,7 +8,7 @@ use quorate_ceremony::{SHARE_FILE, TRANSCRIPT_FILE};
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::ceremony::transcript;
 use quorate_console::failure::{Failure, Kind, OrFail};
-use quorate_console::{keys, output, tell};
+use quorate_console::{keys, output, shell, tell};
 use quorate_crypto::pvss::ChunkTable;
 use quorate_dkg::Ceremony;
 use quorate_dkg::reshare::Ready;
@@ -93,12 +93,20 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
         group_key: found.keys.group.to_hex(),
     };
     output::print(json, &shown, |shown| {
-        output::list([
+        let mut text = output::list([
             ("share", shown.share_keystore.clone()),
             ("member", format!("{}, {}", shown.member, shown.name)),
             ("share key", shown.share_key.clone()),
             ("group key", shown.group_key.clone()),
-        ])
+        ]);
+        if !ceremony.is_reshare() {
+            let dir = args.out.display().to_string();
+            let write = shell::command(["config", "new", "--ceremony", &dir]);
+            text.push_str(&format!(
+                "If its validator has no configuration yet:\n  {write}\n"
+            ));
+        }
+        text
     })?;
     Ok(())
 }
@@ -111,9 +119,10 @@ fn prepare(args: &RecoverArgs, ceremony: &Ceremony) -> anyhow::Result<()> {
     if !out.exists() || (is_empty && make_private()) {
         return Directory::prepare(out, ceremony, None, &args.encryption_keystore);
     }
-    if out.is_dir() && Directory::open(out).is_err() {
+    let is_own = Directory::open(out).is_ok_and(|found| found.ceremony.id() == ceremony.id());
+    if out.is_dir() && !is_own {
         tell!(
-            "warning: `ceremony erase` and `reshare abandon` will not take {}, which is no ceremony's directory. For them, recover \
+            "warning: `ceremony erase` and `reshare abandon` will not take {}, which is not this ceremony's directory. For them, recover \
              into a new one, and delete {SHARE_FILE} and its sealing key here",
             out.display()
         );

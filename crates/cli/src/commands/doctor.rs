@@ -61,8 +61,9 @@ async fn look(mut config: Config) -> Report {
         config.next_share_keystore.as_ref(),
     ];
     let shares = shares.into_iter().flatten();
-    let not_gone: Vec<_> = shares.filter_map(|share| files::not_gone(share)).collect();
+    let mut not_gone: Vec<_> = shares.filter_map(|share| files::not_gone(share)).collect();
     if let Some((share, _)) = share::find(&config) {
+        not_gone.extend(files::still_opens(&config.share_keystore));
         config.share_keystore = share;
     }
     let mut found = Vec::new();

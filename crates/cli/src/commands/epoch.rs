@@ -17,6 +17,7 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::output;
 use quorate_console::trust::Trust;
+use quorate_crypto::CombineError;
 use quorate_dkg::Purpose;
 use quorate_files::genesis_file;
 use quorate_files::keystore::Keystore;
@@ -498,9 +499,14 @@ async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<(), Failure
     let shares: Vec<(ValidatorIndex, Signature)> = shares.collect();
     let message = next.signing_bytes();
     let combined = checked.verified.public().combine(&message, &shares);
+    let has_bad = matches!(&combined, Err(CombineError::NotEnough { bad, .. }) if !bad.is_empty());
     let combined = combined
         .context("the next committee's members have not said enough: give --seat for each of a quorum of them")
-        .or_fail(Kind::Incomplete)?;
+        .or_fail(Kind::Incomplete)
+        .map_err(|failure| match has_bad {
+            true => failure.advise("Words count only with the --transcript and --genesis that `epoch seat` was given.".into()),
+            false => failure,
+        })?;
     next.signature = combined.signature;
 
     let beacon = args.beacon.as_deref();

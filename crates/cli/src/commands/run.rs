@@ -12,6 +12,7 @@ use quorate_node::{Node, NodeError, Ports, Stage, StartOptions};
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
 use quorate_types::{Epoch, Round};
+use quorate_validator::KeyError;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 use tracing::{error, info};
@@ -21,7 +22,9 @@ use crate::identity_lock::IdentityLock;
 use crate::log;
 use crate::supervisor::Supervisor;
 
-const OTHER_SHARE: &str = "After a turn by hand, name the new share as next_share_keystore. `quorate doctor` says whose share this is";
+pub(crate) const AFTER_A_TURN: &str =
+    "After a turn by hand, name the new share as next_share_keystore";
+const IF_NEW: &str = "A newcomer starts with --stand-by, also after the turn that seats it. Otherwise `quorate doctor` says what does not fit";
 pub(crate) const IF_LOST: &str = "If the committee has changed by itself and this copy missed it, see that the validator does not run \
                                   elsewhere. Then the share is lost: set `enrol_at`, start with --lost-disk, and the next turn gives it another";
 const BY_OPERATOR: &str = "the operator asked for it";
@@ -220,10 +223,12 @@ async fn run_once(
         let kind = kind_of(&error, Kind::Start);
         let data_dir = config.data_dir.display();
         let story = format!("the validator with its data in {data_dir} cannot start");
-        let lacks = matches!(error, NodeError::Keys(_)) && share::lacks(config);
-        let advice = match lacks {
-            true => Some(format!("{OTHER_SHARE}.\n{IF_LOST}")),
-            false => if_damaged(&error).map(str::to_owned),
+        let advice = match &error {
+            NodeError::Keys(_) if share::lacks(config) => Some(format!(
+                "{AFTER_A_TURN}: `quorate doctor` looks for it.\n{IF_LOST}"
+            )),
+            NodeError::Keys(KeyError::NotMember) => Some(IF_NEW.to_owned()),
+            other => if_damaged(other).map(str::to_owned),
         };
         let failure = Failure::new(kind, anyhow!(error).context(story));
         match advice {

@@ -45,6 +45,13 @@ fn who_enrols_again_is_told_how_to_keep_the_identity() {
     desk.run(&enrol)
         .fails(3, &["exists already", "--identity-keystore"]);
     assert_eq!(desk.read("m0/enrolment.json"), first);
+    // Who corrects its address keeps its keys.
+    std::fs::remove_file(desk.path("m0/enrolment.json")).unwrap();
+    desk.run(&enrol).ok();
+    let [first, again] = [first, desk.read("m0/enrolment.json")]
+        .map(|file| serde_json::from_slice::<serde_json::Value>(&file).unwrap());
+    assert_eq!(again["address"], "127.0.0.1:7102");
+    assert_eq!(again["identity"], first["identity"]);
 }
 
 #[test]

@@ -42,11 +42,16 @@ fn refused(committee: &Committee, index: usize) -> String {
 /// Members go on after the old shares are erased, though their configurations still name these; and whatever is wrong with the file
 /// that says who sits, what the message says to do helps.
 async fn restart_without_old_shares(committee: &mut Committee, after: u64) {
+    let reminds = |committee: &Committee| {
+        doctor(committee, "validator-0/validator.toml").contains("has served, and still opens")
+    };
+    assert!(reminds(committee));
     for index in ALL {
         let erased = erase(committee, index);
         let story = String::from_utf8_lossy(&erased.stderr);
         assert!(erased.status.success(), "{index}: {story}");
     }
+    assert!(!reminds(committee));
     committee.kill(2);
     let term = committee.path("validator-2/data/term");
     let genesis = committee.path("genesis.json");
@@ -96,6 +101,26 @@ fn configure(committee: &Committee, newcomer: &Config, peer: &Peer) {
     }
 }
 
+/// What the doctor says of a configuration.
+fn doctor(committee: &Committee, config: &str) -> String {
+    let config = committee.path(config);
+    let doctor = finished(&["doctor", "--config", config.to_str().unwrap()]);
+    String::from_utf8(doctor.stdout).unwrap()
+}
+
+/// A member that has not named its new share is told where that is, and not that it is lost.
+fn forget_the_next_share(committee: &Committee) {
+    let mut config = Config::read(&committee.config(0)).unwrap();
+    config.next_share_keystore = None;
+    // Its own data directory knows the share that it runs with.
+    config.data_dir = committee.path("validator-3/data");
+    std::fs::write(committee.path("forgot.toml"), config.to_toml()).unwrap();
+    let said = doctor(committee, "forgot.toml");
+    let share = committee.path("validator-0/next/key/share.json");
+    let advice = format!("its share is {}. Name that", share.display());
+    assert!(said.contains(&advice), "{said}");
+}
+
 /// The doctor tells nobody to replace a share of the next committee.
 fn look_at_next_shares(committee: &Committee) {
     let mut early = Config::read(&committee.config(0)).unwrap();
@@ -110,9 +135,7 @@ fn look_at_next_shares(committee: &Committee) {
         ),
         ("early.toml", "FAIL", "is for a later committee"),
     ] {
-        let config = committee.path(config);
-        let doctor = finished(&["doctor", "--config", config.to_str().unwrap()]);
-        let said = String::from_utf8(doctor.stdout).unwrap();
+        let said = doctor(committee, config);
         let is_it = |line: &str| line.starts_with(verdict) && line.contains(says);
         assert!(said.lines().any(is_it), "{said}");
     }
@@ -274,6 +297,9 @@ async fn a_chain_goes_on_with_another_committee() {
     // Who is down when the term ends finds its way to the next one.
     committee.kill(1);
     let config = committee.path("newcomer/validator.toml");
+    let hasty = finished(&["run", "--config", config.to_str().unwrap()]);
+    let story = String::from_utf8(hasty.stderr).unwrap();
+    assert!(story.contains("starts with --stand-by"), "{story}");
     let mut child = quorate(&["run", "--stand-by", "--exit-with-parent", "--config"])
         .arg(&config)
         .stdin(Stdio::piped())
@@ -298,6 +324,16 @@ async fn a_chain_goes_on_with_another_committee() {
         .output()
         .unwrap();
     assert_eq!(too_few.status.code(), Some(11));
+    let mut earlier = next;
+    earlier[3] = "validator-0/key/transcript.bin";
+    let mistaken = quorate(&[&turn[..], &earlier, &all].concat())
+        .current_dir(committee.path(""))
+        .output()
+        .unwrap();
+    for (ran, is_told) in [(too_few, false), (mistaken, true)] {
+        let story = String::from_utf8(ran.stderr).unwrap();
+        assert_eq!(story.contains("with the --transcript"), is_told, "{story}");
+    }
     // One has signed with a program that knows the first rules alone, and the chain lives under later ones.
     seat(&committee, NEXT[1], &["--rules", "1"]);
     let too_old = quorate(&[&turn[..], &next, &all].concat())
@@ -393,6 +429,7 @@ async fn a_chain_goes_on_with_another_committee() {
     assert!(one == other, "two histories");
 
     sign_too_late(&committee);
+    forget_the_next_share(&committee);
     restart_without_old_shares(&mut committee, after).await;
 
     // What both committees left behind is one chain.

@@ -225,7 +225,11 @@ impl ShownPeer {
             return Some(format!("runs another ceremony: {id}"));
         }
         let quiet = self.state != "connected" && !self.last_error.is_empty();
-        quiet.then(|| short_cause(&self.last_error))
+        // The alert of TLS with which validators answer whoever comes for a ceremony.
+        quiet.then(|| match self.last_error.contains("AccessDenied") {
+            true => "access denied: if its validator runs already, ask for transcript.bin, and run `quorate ceremony recover`".into(),
+            false => short_cause(&self.last_error),
+        })
     }
 
     /// Why something of it is missing.

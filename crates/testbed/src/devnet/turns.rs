@@ -134,11 +134,12 @@ impl Turns {
         let begun = epoch::hand_over(&endpoint, &self.genesis, &next, beacon).await?;
         committee.take_seat(last, newcomer).await?;
         Ok(format!(
-            "epoch {}: {} sits for {} after height {}",
+            "epoch {}: {} sits for {} after height {}, under rules {}",
             self.epoch,
             newcomer.name,
             self.outside.files.name,
-            begun.start().height
+            begun.start().height,
+            next.rules
         ))
     }
 

@@ -1,7 +1,8 @@
 //! Genesis, key stores, passphrase and data directory: whether they are there, closed to others, and fit each other.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use quorate_ceremony::SHARE_FILE;
 use quorate_console::ceremony::directory::Directory;
 use quorate_console::shell;
 use quorate_crypto::IdentitySecret;
@@ -10,10 +11,10 @@ use quorate_files::config::Config;
 use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, PublicKey, is_erased};
 use quorate_files::{genesis_file, seat};
 use quorate_node::{share, sitting, started};
-use quorate_types::{Committee, Genesis, IdentityKey, ValidatorIndex};
+use quorate_types::{Committee, Genesis, IdentityKey, ThresholdKey, ValidatorIndex};
 
 use super::finding::Finding;
-use crate::commands::run::IF_LOST;
+use crate::commands::run::{AFTER_A_TURN, IF_LOST};
 
 /// What the files say, as far as they can be used.
 #[derive(Default)]
@@ -107,6 +108,18 @@ pub(super) fn look(config: &Config, found: &mut Vec<Finding>) -> Known {
         }
     }
     known
+}
+
+/// Warns of a share that the validator has gone on without, and nobody has erased.
+pub(super) fn still_opens(share: &Path) -> Option<Finding> {
+    (started::is_released(share) && share.exists() && !is_erased(share)).then(|| {
+        let file = share.display().to_string();
+        let erase = shell::command(["ceremony", "reshare", "erase", "--share-keystore", &file]);
+        let says = format!(
+            "{file} has served, and still opens. Once the next committee runs: {erase} --transcript FILE"
+        );
+        Finding::warn("old share", says)
+    })
 }
 
 /// Warns of a share that has served and is erased, while the key that it was encrypted to still opens.
@@ -211,16 +224,35 @@ impl Stores {
             }
             None => "of no member of this committee".to_owned(),
         };
-        let lost = match committee.epoch() > genesis.epoch {
-            true => format!(". {IF_LOST}"),
-            false => String::new(),
+        let folder = config.identity_keystore.parent().unwrap_or(Path::new(""));
+        let advice = match committee.epoch() > genesis.epoch {
+            false => "put the share there that this validator's ceremony gave".to_owned(),
+            true => match share_below(folder, members[me.position()].share_key, 2) {
+                Some(own) => format!(
+                    "its share is {}. Name that as `next_share_keystore`, above the first table",
+                    own.display()
+                ),
+                None => format!("its own share is not found. {AFTER_A_TURN}. {IF_LOST}"),
+            },
         };
         let says = format!(
-            "{} holds the share {whose}, and the identity is member {me}: put the share there that this validator's ceremony gave{lost}",
+            "{} holds the share {whose}, and the identity is member {me}: {advice}",
             config.share_keystore.display()
         );
         Some(Finding::fail("share", says))
     }
+}
+
+/// The key store with this share, in a ceremony's directory at most so many levels below a folder.
+fn share_below(folder: &Path, wanted: ThresholdKey, levels: u8) -> Option<PathBuf> {
+    let share = folder.join(SHARE_FILE);
+    let holds = |keystore: Keystore| keystore.public() == PublicKey::Share(wanted);
+    if share.is_file() && Keystore::inspect(&share).is_ok_and(holds) && !is_erased(&share) {
+        return Some(share);
+    }
+    let levels = levels.checked_sub(1)?;
+    let mut entries = std::fs::read_dir(folder.join(".")).ok()?.flatten();
+    entries.find_map(|entry| share_below(&folder.join(entry.file_name()), wanted, levels))
 }
 
 /// Whether a share lies in the directory of a resharing that hands the chain's key on to this identity, after the committee that is known.

@@ -189,17 +189,20 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
     output::print(json, &named, |named| {
         let mut text = output::list([
             ("for epoch", named.epoch.to_string()),
-            (
-                "seats",
-                match named.seats.len() {
-                    0 => "none: this member's word is withdrawn".to_owned(),
-                    seats => seats.to_string(),
-                },
-            ),
             ("next", named.change.text()),
             (
                 "verified",
                 format!("who sits now, trusting {}", named.trusted),
+            ),
+            (
+                "seats",
+                match named.seats.len() {
+                    0 => "none: this member's word is withdrawn".to_owned(),
+                    seats => format!(
+                        "{seats} are named, and do not sit before `quorate epoch status` shows epoch {}:",
+                        named.epoch
+                    ),
+                },
             ),
         ]);
         for (index, member) in named.seats.iter().enumerate() {
@@ -232,10 +235,16 @@ fn seats(
     joining.sort_unstable();
     joining.dedup();
     for identity in &joining {
-        ensure!(!sitting.contains(identity), "{identity} sits already");
+        ensure!(
+            !sitting.contains(identity),
+            "{identity} sits already: if others have named it, the turn is done"
+        );
     }
     for identity in leave {
-        ensure!(sitting.contains(identity), "{identity} does not sit");
+        ensure!(
+            sitting.contains(identity),
+            "{identity} does not sit: `quorate epoch status` lists who does, and `genesis show` the first committee"
+        );
     }
     let mut joining = joining.into_iter();
     sitting = sitting
