@@ -24,7 +24,7 @@ pub fn encryption_public(path: &Path) -> anyhow::Result<EncryptionKey> {
     match Keystore::read(path)?.public() {
         PublicKey::Encryption(key) => Ok(key),
         other => Err(anyhow!(
-            "{} holds a {}, an encryption key is needed here",
+            "{} holds a {}, and an encryption key is needed here",
             path.display(),
             other.kind()
         )),

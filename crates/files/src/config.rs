@@ -205,7 +205,7 @@ pub enum ConfigError {
     OtherFile(#[from] OtherFile),
     /// A key of the whole file stands below a table's heading, where TOML takes it for one of that table.
     #[error(
-        "{}: `{key}` stands below a heading, and so counts as a key of `{table}`: move it up, above the first heading",
+        "{}: `{key}` stands in the table `{table}`, and is no key of it: move it up, above the first table",
         path.display()
     )]
     BelowTable {

@@ -416,6 +416,17 @@ impl PublicKey {
     }
 }
 
+impl KeyKind {
+    /// Its name within a sentence.
+    #[must_use]
+    pub fn with_article(self) -> String {
+        match self {
+            Self::Identity | Self::Share => format!("a {self}"),
+            Self::Encryption => format!("an {self}"),
+        }
+    }
+}
+
 impl fmt::Display for KeyKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

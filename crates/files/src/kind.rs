@@ -3,10 +3,15 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use quorate_dkg::Transcript;
+use quorate_types::{Decode, ProofBundle};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::plain::text;
+
+/// How an export begins, whatever its version.
+const EXPORT: &[u8] = b"QRTCHAI";
 
 /// A kind of file that commands take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +36,10 @@ pub enum FileKind {
     Transcript,
     /// A `.proof` file.
     Proof,
+    /// A proof that accounts add up.
+    Solvency,
+    /// A chain's certificates, and perhaps its state.
+    Export,
     /// A secret key in hexadecimal digits.
     Seed,
 }
@@ -48,17 +57,24 @@ pub struct OtherFile {
 }
 
 impl FileKind {
-    /// What a file in JSON is, though it may be broken otherwise. The kinds that are no JSON are never found.
+    /// What a file is, if that can be told. One in JSON may be broken otherwise.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Option<Self> {
-        Fields::of(bytes)?.kinds().next()
+        match Fields::of(bytes) {
+            Some(has) => has.kinds().next(),
+            None if bytes.starts_with(EXPORT) => Some(Self::Export),
+            None if ProofBundle::from_file(bytes).is_ok() => Some(Self::Proof),
+            None => Transcript::from_bytes(bytes)
+                .ok()
+                .and(Some(Self::Transcript)),
+        }
     }
 
     /// Why a file was refused as one of this kind: because it is plainly of another one, or else for `error`.
     pub fn refusal<E: From<OtherFile>>(self, bytes: &[u8], path: &Path, error: E) -> E {
         // A later layout may have fields of another kind besides its own.
-        let other = Fields::of(bytes).filter(|has| has.kinds().all(|kind| kind != self));
-        match other.and_then(|has| has.kinds().next()) {
+        let may_be = Fields::of(bytes).is_some_and(|has| has.kinds().any(|kind| kind == self));
+        match Self::of(bytes).filter(|found| *found != self && !may_be) {
             Some(found) => E::from(OtherFile {
                 path: path.to_owned(),
                 found,
@@ -76,7 +92,7 @@ impl FileKind {
             }
             Self::Pin => "`quorate genesis show --pin` prints one",
             Self::Keystore => {
-                "that is a file such as identity.json, which `quorate keys new` or `ceremony enrol` wrote"
+                "that is a file such as identity.json or encryption.json, which `quorate keys new` or `ceremony enrol` wrote"
             }
             Self::Enrolment => "give the enrolment.json that `quorate ceremony enrol` wrote",
             Self::Definition => {
@@ -91,6 +107,8 @@ impl FileKind {
                 "that is transcript.bin, in the directory of a ceremony that is done"
             }
             Self::Proof => "`quorate proof get` writes one to --out",
+            Self::Solvency => "`quorate solvency prove` makes one of an export",
+            Self::Export => "`quorate db export` writes one",
             Self::Seed => {
                 "the other program exports that. A key store needs no import: commands take it as it is"
             }
@@ -111,6 +129,8 @@ impl fmt::Display for FileKind {
             Self::Configuration => "a configuration",
             Self::Transcript => "a transcript",
             Self::Proof => "a proof",
+            Self::Solvency => "a proof of solvency",
+            Self::Export => "an export",
             Self::Seed => "a secret key in hexadecimal digits",
         })
     }

@@ -40,7 +40,7 @@ pub(crate) enum CeremonyCommand {
     Explain(WhereArgs),
     /// Asks a member to prove that it holds its share, and checks the answer.
     Prove(ProveArgs),
-    /// Computes a member's share from the transcript and its encryption key, for one that lost the rest.
+    /// Computes a member's share from the transcript and its encryption key, for one that came late or lost the rest.
     Recover(RecoverArgs),
     /// Destroys an encryption key, once the share is safe.
     Erase(EraseArgs),

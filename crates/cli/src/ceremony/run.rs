@@ -172,8 +172,14 @@ fn write_config(args: &CeremonyRunArgs, file: &Path) -> Result<Option<Written>, 
             shards: Vec::new(),
             settings: Vec::new(),
         },
-    });
-    written.map(Some)
+    })?;
+    if !args.peers.is_empty() || args.listen.is_some() {
+        tell!(
+            "warning: --peer and --listen count for the ceremony alone: {} has the addresses of the enrolments. Correct those that are wrong",
+            file.display()
+        );
+    }
+    Ok(Some(written))
 }
 
 fn open(args: &CeremonyRunArgs, directory: &Directory) -> anyhow::Result<CeremonySecrets> {

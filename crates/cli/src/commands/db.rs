@@ -205,7 +205,6 @@ fn verify(args: &DbVerifyArgs, json: bool) -> Result<(), Failure> {
 
 fn accounts(args: &DbAccountsArgs, json: bool) -> Result<(), Failure> {
     let genesis = genesis_file::read(&args.genesis).or_fail(Kind::File)?;
-    accounts::require_payments(&genesis).or_fail(Kind::File)?;
     let state = database::read_state(&genesis, &args.file, &mut told()).map_err(failed)?;
     accounts::add_up(&genesis, &state, args.list, json)
 }

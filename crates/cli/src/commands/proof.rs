@@ -208,18 +208,23 @@ async fn verify(
 
 /// Says what a file is instead of a proof.
 fn no_proof(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
+    if FileKind::of(bytes) == Some(FileKind::Certificate) {
+        let name = file.display();
+        return anyhow!("{name} is a certificate: `quorate certificate verify` checks it");
+    }
+    FileKind::Proof.refusal(bytes, file, of_no_kind(file, bytes, error))
+}
+
+/// The same for what [`FileKind`] cannot tell.
+fn of_no_kind(file: &Path, bytes: &[u8], error: CodecError) -> anyhow::Error {
     let name = file.display();
     if bytes.is_empty() {
         return anyhow!("{name} is empty: get it again");
     }
-    if FileKind::of(bytes) == Some(FileKind::Certificate) {
-        return anyhow!("{name} is a certificate: `quorate certificate verify` checks it");
-    }
     if text(bytes).is_ok_and(|text| text.trim_start().starts_with('{')) {
-        let error = anyhow!(
+        return anyhow!(
             "{name} looks like JSON: a proof is the file that `quorate proof get` writes to --out"
         );
-        return FileKind::Proof.refusal(bytes, file, error);
     }
     if Certificate::from_bytes(bytes).is_ok() {
         return anyhow!(

@@ -66,6 +66,9 @@ fn add_up(committee: &Committee, config: &str, without_state: &str) {
     let (code, _, story) = db(&["accounts", without_state, "--genesis", &genesis]);
     assert!(code == Some(3) && story.contains("--state"), "{story}");
     let (code, _, story) = db(&["accounts", &file, "--genesis", &other]);
+    let mistaken = finished(&["proof", "verify", &file, "--genesis", &genesis]);
+    let said = String::from_utf8(mistaken.stderr).unwrap();
+    assert!(said.contains("is an export, not a proof"), "{said}");
     let chain = first.chain_id().to_hex();
     assert!(code == Some(3) && story.contains(&chain), "{story}");
 }

@@ -65,6 +65,11 @@ fn a_file_of_another_kind_is_called_what_it_is() {
     }
     desk.run(&["ceremony", "show", GENESIS])
         .fails(3, &["is a genesis file, neither an enrolment"]);
+    let transcript = "net/validator-0/key/transcript.bin";
+    desk.run(&words(&format!("{} {transcript}", verify("proof"))))
+        .fails(3, &["is a transcript, not a proof"]);
+    desk.run(&["config", "new", "--ceremony", transcript])
+        .fails(3, &["is a file, and a ceremony's directory"]);
 }
 
 #[test]

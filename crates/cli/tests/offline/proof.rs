@@ -44,4 +44,6 @@ fn a_proof_in_place_of_a_certificate_is_sent_to_its_own_command() {
     std::fs::write(desk.path("final.proof"), sample()).unwrap();
     desk.run(&["certificate", "verify", "final.proof"])
         .fails(3, &["final.proof", "`quorate proof verify` checks it"]);
+    desk.run(&["ceremony", "transcript", "verify", "final.proof"])
+        .fails(5, &["final.proof is a proof, not a transcript"]);
 }

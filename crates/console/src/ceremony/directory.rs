@@ -75,6 +75,11 @@ impl Directory {
 
     /// Opens a directory that `join` prepared.
     pub fn open(path: &Path) -> anyhow::Result<Self> {
+        ensure!(
+            !path.is_file(),
+            "{} is a file, and a ceremony's directory is needed here: the one with {SHARE_FILE}, as a rule `key`",
+            path.display()
+        );
         let definition = path.join(DEFINITION);
         ensure!(
             definition.exists(),

@@ -99,7 +99,7 @@ pub enum KeystoreError {
         source: ScalarError,
     },
     /// The key store holds the other kind of secret.
-    #[error("{} holds a {found}, a {expected} is needed here", path.display())]
+    #[error("{} holds {}, and {} is needed here", path.display(), found.with_article(), expected.with_article())]
     WrongKind {
         /// The key store.
         path: PathBuf,

@@ -41,7 +41,7 @@ struct ShownAccounts {
     shard: u32,
     height: u64,
     timestamp_ms: u64,
-    accounts: usize,
+    account_count: usize,
     assets: Vec<ShownTotal>,
     #[serde(skip_serializing_if = "Option::is_none")]
     balances: Option<Vec<ShownHolding>>,
@@ -55,10 +55,10 @@ struct ShownTotal {
     fees: String,
     supply: String,
     allocated: Option<String>,
-    adds_up: bool,
+    is_exact: bool,
 }
 
-#[derive(Serialize)]
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
 struct ShownHolding {
     account: String,
     asset: u32,
@@ -66,8 +66,8 @@ struct ShownHolding {
     held: String,
 }
 
-/// Refuses chains that have no accounts of payments, before a long file is read.
-pub(super) fn require_payments(genesis: &Genesis) -> anyhow::Result<()> {
+/// Refuses chains that have no accounts of payments.
+fn require_payments(genesis: &Genesis) -> anyhow::Result<()> {
     match genesis.execution {
         Execution::Ledger => Ok(()),
         Execution::Market => Err(anyhow!(
@@ -83,6 +83,7 @@ pub(super) fn add_up(
     list: bool,
     json: bool,
 ) -> Result<(), Failure> {
+    require_payments(genesis).or_fail(Kind::File)?;
     let mut totals = BTreeMap::<AssetId, Total>::new();
     let (mut accounts, mut balances) = (0, Vec::new());
     for (key, value) in &state.entries {
@@ -115,13 +116,14 @@ pub(super) fn add_up(
     if genesis.network.is_none() {
         note_allocations(genesis, &mut totals);
     }
+    balances.sort_unstable();
     let header = &state.certificate.header;
     let shown = ShownAccounts {
         chain: header.chain.to_hex(),
         shard: header.shard.0,
         height: header.height.0,
         timestamp_ms: header.timestamp_ms,
-        accounts,
+        account_count: accounts,
         assets: totals.iter().map(ShownTotal::new).collect(),
         balances: list.then_some(balances),
     };
@@ -170,7 +172,7 @@ impl ShownTotal {
             fees: total.fees.to_string(),
             supply: total.supply.to_string(),
             allocated: total.allocated.map(|atoms| atoms.to_string()),
-            adds_up: total.fault().is_none(),
+            is_exact: total.fault().is_none(),
         }
     }
 
@@ -182,7 +184,7 @@ impl ShownTotal {
             self.fees.clone(),
             self.supply.clone(),
             self.allocated.clone().unwrap_or_else(|| "-".into()),
-            if self.adds_up { "yes" } else { "NO" }.into(),
+            if self.is_exact { "yes" } else { "NO" }.into(),
         ]
     }
 }
@@ -201,7 +203,7 @@ impl ShownAccounts {
             ("shard", self.shard.to_string()),
             ("height", self.height.to_string()),
             ("time", time_of(self.timestamp_ms)),
-            ("accounts", format!("{}, in atoms:", self.accounts)),
+            ("accounts", format!("{}, in atoms:", self.account_count)),
         ]));
         let head = [
             "asset", "free", "held", "fees", "supply", "genesis", "adds up",

@@ -8,7 +8,7 @@ use quorate_console::client::Client;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
 use quorate_node::net::could_listen;
-use quorate_node::{SEAT_TAKEN, database};
+use quorate_node::{SEAT_TAKEN, database, share};
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse};
 use quorate_rpc::common::v1::ErrorReason;
 use quorate_rpc::{metadata_of, reason_of};
@@ -131,6 +131,10 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
             Some(story) if runs => format!("the validator joins by state sync: {story}"),
             Some(story) => format!("the validator stands by: {story}"),
             None if runs => "the validator runs".into(),
+            // Meanwhile it holds neither ports nor its store.
+            None if share::lacks(config) => {
+                "the validator does not run, or still asks the others for its share; it can listen where it must".into()
+            }
             None => "the validator does not run, and can listen where it must".into(),
         };
         found.push(Finding::ok("listeners", says));

@@ -29,6 +29,9 @@ pub(super) struct Change {
     drawn: bool,
     /// What members have said in this term.
     named: Vec<Naming>,
+    /// Who sits, in order of index.
+    #[serde(skip)]
+    sitting: Vec<String>,
 }
 
 /// A next committee that members name.
@@ -99,6 +102,11 @@ impl Change {
                 true => Vec::new(),
                 false => Naming::all(&progress.sitting),
             },
+            sitting: progress
+                .sitting
+                .iter()
+                .map(|it| it.identity.to_hex())
+                .collect(),
         }
     }
 
@@ -116,7 +124,9 @@ impl Change {
             text.push_str(&format!("\n              {}", naming.text()));
         }
         for missing in &self.missing {
-            text.push_str(&format!("\n              not yet {missing}"));
+            let member = self.sitting.iter().position(|it| it == missing);
+            let who = member.map_or("newcomer".to_owned(), |member| format!("member {member}"));
+            text.push_str(&format!("\n              waits for {who}, {missing}"));
         }
         for liar in &self.liars {
             text.push_str(&format!("\n              has dealt what is false: {liar}"));
@@ -199,7 +209,7 @@ pub(super) async fn next(args: &NameArgs, endpoint: &str, json: bool) -> Result<
                 match named.seats.len() {
                     0 => "none: this member's word is withdrawn".to_owned(),
                     seats => format!(
-                        "{seats} are named, and do not sit before `quorate epoch status` shows epoch {}:",
+                        "{seats} are named; nothing changes until `quorate epoch status` shows epoch {}:",
                         named.epoch
                     ),
                 },

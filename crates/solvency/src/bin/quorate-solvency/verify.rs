@@ -7,6 +7,7 @@ use quorate_console::bundle::{self, KeyArgs};
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::remind;
 use quorate_console::output;
+use quorate_files::FileKind;
 use quorate_light::VerifiedBundle;
 use quorate_solvency::{Holdings, SolvencyFile, check};
 use quorate_types::{AssetId, Claim, CodecError, Decode, Hash32, ProofBundle};
@@ -37,10 +38,15 @@ pub(crate) fn run(args: &VerifyArgs, json: bool) -> Result<(), Failure> {
             "{} is a .proof file: `quorate proof verify` checks it, and --account takes one here",
             file.display()
         ),
-        CodecError::Truncated { .. } => {
-            anyhow!("{} is cut off, or damaged: get it again", file.display())
+        error => {
+            let error = match error {
+                CodecError::Truncated { .. } => {
+                    anyhow!("{} is cut off, or damaged: get it again", file.display())
+                }
+                error => anyhow!(error).context(no_file()),
+            };
+            FileKind::Solvency.refusal(&bytes, file, error)
         }
-        error => anyhow!(error).context(no_file()),
     });
     let found = found.or_fail(Kind::File)?;
     let supply = ProofBundle::from_file(&found.supply)
