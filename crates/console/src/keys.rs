@@ -24,9 +24,9 @@ pub fn encryption_public(path: &Path) -> anyhow::Result<EncryptionKey> {
     match Keystore::read(path)?.public() {
         PublicKey::Encryption(key) => Ok(key),
         other => Err(anyhow!(
-            "{} holds a {}, and an encryption key is needed here",
+            "{} holds {}, and an encryption key is needed here",
             path.display(),
-            other.kind()
+            other.kind().with_article()
         )),
     }
 }

@@ -94,7 +94,9 @@ impl FileKind {
             Self::Keystore => {
                 "that is a file such as identity.json or encryption.json, which `quorate keys new` or `ceremony enrol` wrote"
             }
-            Self::Enrolment => "give the enrolment.json that `quorate ceremony enrol` wrote",
+            Self::Enrolment => {
+                "give the enrolment.json that `quorate ceremony enrol` wrote. Key stores stay with their owners"
+            }
             Self::Definition => {
                 "the organiser has it, from `quorate ceremony new` or `ceremony reshare new`"
             }

@@ -39,9 +39,7 @@ pub(crate) fn run(args: &EraseArgs, json: bool) -> Result<(), Failure> {
     if !file.exists() {
         let advice = match directory.ceremony.is_reshare() {
             true => "Copy the one there that `reshare finish` wrote, or name it with --transcript",
-            false => {
-                "Run the ceremony to its end; if it is done, --dir names another attempt's directory"
-            }
+            false => "Run the ceremony to its end; if it is done, give the --dir that it ran with",
         };
         let error = anyhow!(
             "there is no {}: without a verified transcript the encryption key is still needed. {advice}",

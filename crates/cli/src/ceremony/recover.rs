@@ -55,7 +55,7 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
         .context("the share cannot be computed: keep all files and report it")
         .or_fail(Kind::Unverified)?;
     let ceremony = checked.verified.ceremony();
-    prepare(args, ceremony).or_fail(Kind::File)?;
+    let is_prepared = prepare(args, ceremony).or_fail(Kind::File)?;
     let file = args.out.join(SHARE_FILE);
     let is_taken = file.exists();
     let sealed = keys::seal_share(&share, &file, &passphrase, args.scrypt.cost());
@@ -99,7 +99,7 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
             ("share key", shown.share_key.clone()),
             ("group key", shown.group_key.clone()),
         ]);
-        if !ceremony.is_reshare() {
+        if is_prepared && !ceremony.is_reshare() {
             let dir = args.out.display().to_string();
             let write = shell::command(["config", "new", "--ceremony", &dir]);
             text.push_str(&format!(
@@ -111,13 +111,13 @@ pub(crate) fn run(args: &RecoverArgs, json: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Lets the directory know its ceremony, without which `erase` and `reshare abandon` do not take it.
-fn prepare(args: &RecoverArgs, ceremony: &Ceremony) -> anyhow::Result<()> {
+/// Lets the directory know its ceremony, without which `erase` and `reshare abandon` do not take it. Says whether it does.
+fn prepare(args: &RecoverArgs, ceremony: &Ceremony) -> anyhow::Result<bool> {
     let out = &args.out;
     let is_empty = std::fs::read_dir(out).is_ok_and(|mut files| files.next().is_none());
     let make_private = || std::fs::set_permissions(out, Permissions::from_mode(0o700)).is_ok();
     if !out.exists() || (is_empty && make_private()) {
-        return Directory::prepare(out, ceremony, None, &args.encryption_keystore);
+        return Directory::prepare(out, ceremony, None, &args.encryption_keystore).map(|()| true);
     }
     let is_own = Directory::open(out).is_ok_and(|found| found.ceremony.id() == ceremony.id());
     if out.is_dir() && !is_own {
@@ -127,5 +127,5 @@ fn prepare(args: &RecoverArgs, ceremony: &Ceremony) -> anyhow::Result<()> {
             out.display()
         );
     }
-    Ok(())
+    Ok(is_own)
 }

@@ -222,6 +222,16 @@ fn transcripts_are_refused_for_any_change_and_for_another_ceremony() {
     let share = desk.path("m0/key/share.json");
     std::fs::rename(share, desk.path("m0/away.json")).unwrap();
     erase("m0/key").fails(3, &["nothing was erased"]);
+
+    // A configuration is made of a ceremony's own directory alone.
+    let recover = ["ceremony", "recover", "--transcript", file];
+    let key = ["--encryption-keystore", "m0/encryption.json"];
+    for (out, is_own) in [("anew", true), ("m0", false)] {
+        let ran = desk.run_cheaply(&[&recover[..], &key, &["--out", out]].concat());
+        assert_eq!(ran.code, Some(0), "{}", ran.err);
+        assert_eq!(ran.out.contains("config new"), is_own, "{}", ran.out);
+        assert_eq!(ran.err.contains("not this ceremony's"), !is_own);
+    }
 }
 
 #[test]
