@@ -23,6 +23,6 @@ pub mod time;
 
 pub use runtime::database;
 pub use runtime::{
-    Addresses, Node, NodeError, Ports, RivalError, SEAT_TAKEN, Stage, StartOptions, complete_peers,
-    sitting, turned_at, two_faced,
+    Addresses, DirectoryInUse, DirectoryLock, Node, NodeError, Ports, RivalError, SEAT_TAKEN,
+    Stage, StartOptions, complete_peers, sitting, turned_at, two_faced,
 };

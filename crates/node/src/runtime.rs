@@ -18,6 +18,7 @@ mod core;
 pub mod database;
 mod dealer;
 mod dealings;
+mod directory_lock;
 mod drawn;
 mod error;
 mod evidence;
@@ -72,6 +73,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::store::lacks_log;
 pub use addresses::complete_peers;
+pub use directory_lock::{DirectoryInUse, DirectoryLock};
 pub use error::NodeError;
 pub use evidence::two_faced;
 pub use newcomer::SEAT_TAKEN;

@@ -8,7 +8,7 @@ use quorate_crypto::ShareSecret;
 use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_node::share;
-use quorate_node::{Node, NodeError, Ports, Stage, StartOptions};
+use quorate_node::{DirectoryLock, Node, NodeError, Ports, Stage, StartOptions};
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
 use quorate_types::{Epoch, Round};
@@ -40,6 +40,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut config = share::locate(written.clone());
     let identity = Secrets::open_newcomer(&config).or_fail(Kind::File)?;
     let mut secrets = with_shares(identity, &config, args.stand_by || args.lost_disk)?;
+    let _directory = DirectoryLock::take(&config.data_dir).or_fail(Kind::Start)?;
     let usual = StartOptions {
         marked: true,
         stand_by: args.stand_by,

@@ -160,7 +160,7 @@ fn awaited(validators: &[ListedValidator]) -> String {
         .collect();
     if !lines.is_empty() {
         lines
-            .push_str("Whom a turn waits for: quorate epoch status, at a validator of the shard\n");
+            .push_str("Whom a turn waits for: quorate epoch status, at a validator of the shard.\nA shard that has turned without them waits for them again after the next draw.\n");
     }
     lines
 }

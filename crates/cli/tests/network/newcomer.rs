@@ -1,19 +1,28 @@
 //! A newcomer is told of its mistakes before anybody names it.
 
 use std::net::TcpListener;
+use std::process::Stdio;
+use std::time::Duration;
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use quorate_console::change::progress;
 use quorate_console::client::Client;
 use quorate_files::config::Config;
 use quorate_node::net::free_address;
 use quorate_types::{Encode, Epoch};
 
-use crate::committee::{Committee, finished, until};
+use crate::committee::{Committee, ended, finished, leisurely, quorate, until};
 use crate::forger::forger;
-use crate::handover::identity;
+use crate::handover::{identity, run};
 
 /// The newcomer takes the place of the last validator of `own`, with that chain's genesis file.
 fn configure(own: &Committee, enrol_at: &str, public: &TcpListener) {
+    configure_at_cost(own, enrol_at, public, 8);
+}
+
+/// The same, with keys that are sealed so hard.
+fn configure_at_cost(own: &Committee, enrol_at: &str, public: &TcpListener, scrypt_log2: u8) {
     std::fs::remove_dir_all(own.path("validator-3")).unwrap();
     std::fs::create_dir(own.path("validator-3")).unwrap();
     let [genesis, out] = [own.path("genesis.json"), own.config(3)];
@@ -21,7 +30,7 @@ fn configure(own: &Committee, enrol_at: &str, public: &TcpListener) {
     let join = finished(&[
         "config",
         "join",
-        "--scrypt-log2=8",
+        &format!("--scrypt-log2={scrypt_log2}"),
         &format!("--genesis={}", files[0]),
         &format!("--out={}", files[1]),
         &format!("--enrol-at={enrol_at}"),
@@ -82,6 +91,67 @@ async fn another_chain_a_wrong_listener_and_a_taken_port_are_named() {
         let story = || own.log(3);
         until(warning, story, async || story().lines().any(is_it)).await;
     }
+}
+
+/// It has opened no store and needs no port, but both would make and destroy keys there.
+#[tokio::test(flavor = "multi_thread")]
+async fn one_process_stands_by_on_a_data_directory() {
+    let mut own = Committee::lay_out();
+    let public = TcpListener::bind("127.0.0.1:0").unwrap();
+    configure(&own, &own.public(0), &public);
+    let data = Config::read(&own.config(3)).unwrap().data_dir;
+    let starts = |own: &Committee| own.log(3).matches("cannot enrol at").count();
+    own.run_with(3, &["--stand-by"]);
+    until("a start", || own.log(3), async || starts(&own) == 1).await;
+
+    let log = own.path("second.txt");
+    let mut second = quorate(&["run", "--stand-by", "--exit-with-parent", "--config"]);
+    second.arg(own.config(3)).stdin(Stdio::piped());
+    let second = second.stderr(std::fs::File::create(&log).unwrap()).spawn();
+    assert_eq!(ended(second.unwrap()).await, Some(9));
+    let story = std::fs::read_to_string(log).unwrap();
+    let refusal = format!("another process runs on {}", data.display());
+    assert!(story.contains(&refusal), "{story}");
+
+    own.kill(3);
+    own.run_with(3, &["--stand-by"]);
+    until("the next start", || own.log(3), async || starts(&own) > 1).await;
+}
+
+/// A pause stands for a machine on which sealing a key takes longer than an endpoint may.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_time_that_sealing_a_key_takes_is_not_the_endpoints() {
+    let mut own = Committee::lay_out();
+    own.pace(leisurely);
+    (0..3).for_each(|index| own.run(index));
+    own.reach(&[0], 1).await;
+    let (endpoint, public) = (own.public(0), TcpListener::bind("127.0.0.1:0").unwrap());
+    configure_at_cost(&own, &endpoint, &public, 17);
+    let config = Config::read(&own.config(3)).unwrap();
+    let newcomer = identity(&config.identity_keystore).to_hex();
+    for index in 0..2 {
+        let identity = format!("validator-{index}/identity.json");
+        let next = ["epoch", "next", "--identity-keystore", &identity];
+        let whom = ["--join", &newcomer, "--endpoint", &endpoint];
+        run(&own, &[&next[..], &whom].concat());
+    }
+
+    own.run_with(3, &["--stand-by"]);
+    let has = |ending: &str| {
+        let files = std::fs::read_dir(config.data_dir.join("keys"));
+        let mut files = files.into_iter().flatten().flatten();
+        files.any(|file| file.path().extension().is_some_and(|it| it == ending))
+    };
+    until("sealing", || own.log(3), async || has("sealing")).await;
+    let pid = Pid::from_raw(i32::try_from(own.pid(3)).unwrap());
+    kill(pid, Signal::SIGSTOP).unwrap();
+    tokio::time::sleep(Duration::from_secs(6)).await;
+    let before = own.log(3).len();
+    kill(pid, Signal::SIGCONT).unwrap();
+    let story = || own.log(3).split_off(before);
+    let is_enrolled = async || own.log(3).contains("enrolled for the next committee");
+    until("an enrolment", story, is_enrolled).await;
+    assert!(!story().contains("cannot enrol"), "{}", story());
 }
 
 #[tokio::test(flavor = "multi_thread")]

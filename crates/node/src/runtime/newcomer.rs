@@ -16,6 +16,7 @@ use quorate_rpc::submit::v1::submit_service_client::SubmitServiceClient;
 use quorate_sync::Term;
 use quorate_types::{Decode, Encode, Epoch, Genesis, Height};
 use tonic::transport::Channel;
+use tonic::{Response, Status};
 
 use super::addresses::{address_of, remember, remember_enrolled};
 use super::dealings::ANSWER_TIMEOUT;
@@ -120,8 +121,7 @@ impl<'a> Newcomer<'a> {
         seats: impl Fn(&Term) -> bool,
         shown: &StandingBy,
     ) -> Option<Term> {
-        let asked = tokio::time::timeout(ANSWER_TIMEOUT, self.go_on(seats)).await;
-        match asked.unwrap_or_else(|_| Err("nobody answers in time".into())) {
+        match self.go_on(seats).await {
             Ok((term, story)) => {
                 self.failed = 0;
                 self.told.clear();
@@ -170,16 +170,13 @@ impl<'a> Newcomer<'a> {
         seats: impl Fn(&Term) -> bool,
     ) -> Result<(Option<Term>, String), String> {
         let mut ledger = LedgerServiceClient::new(self.channels[0].1.clone());
-        let answer = ledger.get_service_info(GetServiceInfoRequest {}).await;
-        let answer = answer.map_err(|status| status.message().to_owned())?;
-        let theirs = answer.into_inner().info.unwrap_or_default().chain_id;
+        let answer = answered(ledger.get_service_info(GetServiceInfoRequest {})).await?;
+        let theirs = answer.info.unwrap_or_default().chain_id;
         if theirs[..] != self.genesis.chain_id().0 {
             return Err("it is on another chain".into());
         }
         self.is_confirmed = true;
-        let answer = ledger.get_term(GetTermRequest {}).await;
-        let answer = answer.map_err(|status| status.message().to_owned())?;
-        let answer = answer.into_inner();
+        let answer = answered(ledger.get_term(GetTermRequest {})).await?;
         let term = match &answer.term[..] {
             [] => None,
             bytes => Some(term::verified(bytes, self.genesis, self.known)?),
@@ -226,7 +223,7 @@ impl<'a> Newcomer<'a> {
     /// What must happen before somebody may enrol who neither sits nor is expected.
     fn waits_for(&self) -> String {
         if self.genesis.is_drawn() {
-            return "waits until the beacon draws this validator; `quorate validator list` shows whether it is registered".into();
+            return "waits until the beacon draws this validator; `quorate validator list` shows whether it is registered, and has it as `awaited` if a turn has gone without it".into();
         }
         let own = self.identity.public();
         format!(
@@ -305,11 +302,20 @@ impl<'a> Newcomer<'a> {
                 ..SubmitTransactionRequest::default()
             };
             let mut service = SubmitServiceClient::new(self.channels[0].1.clone());
-            let submitted = service.submit_transaction(request).await;
-            submitted.map_err(|status| status.message().to_owned())?;
+            answered(service.submit_transaction(request)).await?;
             self.sent = Some(progress.height);
         }
         Ok("enrols for the next committee")
+    }
+}
+
+/// Each call has its own time, in which sealing or opening a key does not count: on a slow machine that alone would take it all, at
+/// every try.
+async fn answered<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
+    match tokio::time::timeout(ANSWER_TIMEOUT, call).await {
+        Ok(Ok(answer)) => Ok(answer.into_inner()),
+        Ok(Err(status)) => Err(status.message().to_owned()),
+        Err(_) => Err("nobody answers in time".into()),
     }
 }
 
