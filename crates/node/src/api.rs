@@ -34,6 +34,7 @@ mod token;
 
 pub use admin::AdminApi;
 pub use beacon::BeaconApi;
+pub(crate) use consensus::Readers;
 pub use consensus::{ConsensusApi, FETCH_BLOCKS_MAX, PEER_VERSION};
 pub use crossing::CrossShardApi;
 pub use drain::Drain;

@@ -74,7 +74,15 @@ impl ShownPeer {
 pub(crate) async fn run(args: StatusArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let Some(admin) = args.admin else {
         let info = ShownInfo::new(&Client::connect(endpoint).await?.info().await?);
-        output::print(json, &info, info_text)?;
+        output::print(json, &info, |info| {
+            let warning = match info.ready {
+                Some(false) => {
+                    "The validator is not ready: it may be behind, or the chain may stand.\n"
+                }
+                _ => "",
+            };
+            info_text(info) + warning
+        })?;
         return require_ready(args.ready, &info, "ask --admin what it waits for");
     };
     let client = Client::connect(&admin).await?;

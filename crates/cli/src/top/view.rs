@@ -124,9 +124,7 @@ fn table(network: &Network, width: usize) -> Vec<Line> {
         cells.collect()
     };
     let head = columns.map(|(heading, _, _)| Line::colored(heading, DIM));
-    // Each curve has the same scale, so that they can be compared.
-    let rates = members().flat_map(|member| &member.heights);
-    let most = rates.copied().fold(1.0, f64::max);
+    let most = scale(members().map(|member| &member.heights));
     let rows = members().skip(network.above);
     let rows = rows.map(|member| row(member, network, most));
     [head.into()].into_iter().chain(rows).map(line).collect()
@@ -163,6 +161,16 @@ fn row(member: &Member, network: &Network, most: f64) -> Vec<Line> {
             sees(status)
         },
     ]
+}
+
+/// The rate of a whole bar in all curves, so that they can be compared: the median of their peaks, for one that catches up would
+/// flatten the others.
+fn scale<'a>(curves: impl Iterator<Item = &'a VecDeque<f64>>) -> f64 {
+    let peaks = curves.map(|rates| rates.iter().copied().fold(0.0, f64::max));
+    let mut peaks: Vec<f64> = peaks.filter(|peak| *peak > 0.0).collect();
+    peaks.sort_by(f64::total_cmp);
+    let median = peaks.get(peaks.len().saturating_sub(1) / 2);
+    median.map_or(1.0, |peak| peak.max(1.0))
 }
 
 /// The newest rates as bars, where `most` is a whole one.

@@ -227,19 +227,44 @@ async fn a_validator_that_runs_is_told_that_it_is_not_ready_or_not_heard() {
     let waits = async || doctor(&committee, |_| {}).has("fail", "it waits for 2 of 3 peers");
     until("waiting", || committee.log(0), waits).await;
 
-    // The others look for it where nobody is. It reads their blocks, and is in step.
+    // The others look for it at wrong addresses. It reads their blocks.
     let nowhere = TcpListener::bind("127.0.0.1:0").unwrap();
-    for index in 1..4 {
+    let wrong = [
+        committee.listen(2).peer,
+        committee.listen(1).public,
+        nowhere.local_addr().unwrap(),
+    ];
+    let start = |committee: &mut Committee, index, address: SocketAddr| {
         let mut config = Config::read(&committee.config(index)).unwrap();
-        config.peers[0].address = nowhere.local_addr().unwrap().to_string();
+        config.peers[0].address = address.to_string();
         hurried(&mut config.pacing);
         std::fs::write(committee.config(index), config.to_toml()).unwrap();
         committee.run(index);
+    };
+    for (index, address) in (1..).zip(wrong) {
+        start(&mut committee, index, address);
     }
     let unheard = async || {
         doctor(&committee, |_| {}).has("warn", "peers 1, 2, 3 get no blocks of this validator. If")
     };
     until("being told", || committee.log(0), unheard).await;
+    let until_shown = async |committee: &Committee, index, words: &str| {
+        let admin = format!("http://{}", committee.listen(index).admin);
+        let status = || String::from_utf8(finished(&["status", "--admin", &admin]).stdout).unwrap();
+        until(words, status, async || status().contains(words)).await;
+    };
+    until_shown(&committee, 1, "another validator answers there").await;
+    until_shown(&committee, 2, "no listener for peers").await;
+    until_shown(&committee, 0, "waits for 2 more of its peers to reach it").await;
+    let public = finished(&["status", "--endpoint", &committee.public(0)]).stdout;
+    assert!(String::from_utf8(public).unwrap().contains("is not ready"));
+
+    let right = committee.listen(0).peer;
+    for (index, words) in [(1, "waits for 1 more of its peers"), (2, "in step")] {
+        committee.kill(index);
+        start(&mut committee, index, right);
+        until_shown(&committee, 0, words).await;
+    }
 }
 
 async fn the_advice_for_a_damaged_store_helps(committee: &mut Committee) {

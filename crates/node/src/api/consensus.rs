@@ -77,6 +77,15 @@ struct Caller {
     streamed: AtomicU64,
 }
 
+/// The members that read this validator's blocks.
+pub(crate) struct Readers(Arc<[Caller]>);
+
+impl Readers {
+    pub(crate) fn count(&self) -> usize {
+        self.0.iter().filter(|it| it.place.is_reading()).count()
+    }
+}
+
 #[derive(Clone, Copy, Debug)]
 struct Network {
     chain: ChainId,
@@ -114,6 +123,10 @@ impl<S: PeerSource> ConsensusApi<S> {
         let caller = caller.ok_or_else(Fault::unauthenticated_peer)?;
         let admitted = caller.allowance.admit(bytes);
         admitted.map_err(Fault::too_much_traffic)
+    }
+
+    pub(crate) fn readers(&self) -> Readers {
+        Readers(Arc::clone(&self.callers))
     }
 
     pub(crate) fn drain(&self) -> Drain {

@@ -58,6 +58,12 @@ impl Place {
         self.holder().as_ref().is_some_and(Holder::stays)
     }
 
+    /// Whether the member has a subscription open.
+    pub(super) fn is_reading(&self) -> bool {
+        let is_reading = |holder: &Holder| matches!(holder.by, Claim::Subscription(_));
+        self.holder().as_ref().is_some_and(is_reading)
+    }
+
     /// Whoever subscribes has the place: it ends the subscription before it.
     pub(super) fn subscribe(&self, process: u64, subscription: u64) {
         *self.holder() = Some(Holder {

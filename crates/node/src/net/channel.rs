@@ -1,5 +1,6 @@
 //! Dialling a peer.
 
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -79,7 +80,7 @@ pub fn peer_channel_by(
             {
                 tracing::warn!(%address, "{wrong}");
             }
-            reached.map_err(Unreachable::into_io)
+            reached.map_err(|unreachable| in_words(unreachable.into_io()))
         }
     });
     // The URI serves as the HTTP/2 authority only: the connector knows where to go.
@@ -93,6 +94,18 @@ pub fn peer_channel_by(
         .max_frame_size(FRAME_BYTES_MAX)
         .buffer_size(BUFFERED_REQUESTS);
     Ok(reach.lazily(&endpoint))
+}
+
+/// For the table of peers: TLS tells of a wrong address as of a bad certificate, or of corrupt bytes.
+fn in_words(error: io::Error) -> io::Error {
+    let story = match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+        _ if wrong_server(&error).is_some() => {
+            "another validator answers there: see `quorate doctor`"
+        }
+        Some(rustls::Error::InvalidMessage(_)) => "what answers there is no listener for peers",
+        _ => return error,
+    };
+    io::Error::new(error.kind(), story)
 }
 
 /// A client of a peer's service with the limits that the service keeps.

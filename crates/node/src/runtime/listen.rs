@@ -153,6 +153,7 @@ fn serve_to_peers(
 ) -> JoinHandle<()> {
     let version = env!("CARGO_PKG_VERSION");
     let consensus = ConsensusApi::new(Arc::clone(service), &shared.committee, version);
+    shared.vitals.count_readers(consensus.readers());
     let sync = SyncApi::new(Arc::clone(service));
     let stop = stop.clone().cancelled_owned();
     let server = serve_peers(listener, Arc::clone(tls), consensus, sync, stop);

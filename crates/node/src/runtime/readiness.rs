@@ -9,6 +9,7 @@ use quorate_types::{Committee, Height, Timestamp, ValidatorIndex};
 use quorate_validator::Validator;
 
 use super::shared::Shared;
+use crate::api::Readers;
 
 /// How many certified heights a validator in step may lack.
 const HEIGHTS_MAX: u64 = 100;
@@ -39,6 +40,8 @@ pub(crate) enum Wait {
     Word,
     /// It had forgotten something, and makes no block up to this round: the committee still does without it.
     OwnBlock(u64),
+    /// So many more peers must read its blocks for an honest one to be among them. It reads theirs.
+    Readers(usize),
     /// No height was certified since the start.
     FirstHeight,
     /// Those that were had been certified before the start too.
@@ -62,6 +65,10 @@ impl fmt::Display for Wait {
             Self::OwnBlock(round) => write!(
                 f,
                 "the others to pass the rounds that it may have signed, up to {round}"
+            ),
+            Self::Readers(missing) => write!(
+                f,
+                "{missing} more of its peers to reach it, and read its blocks"
             ),
             Self::FirstHeight => f.write_str("the first height to be certified since its start"),
             Self::NewHeight => f.write_str("a new height: those so far are from before its start"),
@@ -91,6 +98,8 @@ pub(crate) struct Vitals {
     told: Vec<AtomicU64>,
     /// The first one that each has told since the start.
     first_told: Vec<OnceLock<u64>>,
+    /// There once peers are served.
+    readers: OnceLock<Readers>,
 }
 
 impl Vitals {
@@ -105,6 +114,7 @@ impl Vitals {
             certified: AtomicU64::new(0),
             told: committee.indices().map(|_| AtomicU64::new(0)).collect(),
             first_told: committee.indices().map(|_| OnceLock::new()).collect(),
+            readers: OnceLock::new(),
         }
     }
 
@@ -125,6 +135,11 @@ impl Vitals {
     /// The log is read, and peers are not connected yet.
     pub(crate) fn replayed(&self, height: Height) {
         self.replayed.store(height.0, Ordering::Relaxed);
+    }
+
+    /// Peers are served from now on.
+    pub(crate) fn count_readers(&self, readers: Readers) {
+        self.readers.get_or_init(|| readers);
     }
 
     /// Whether the validator has heard enough to propose.
@@ -208,7 +223,8 @@ impl Shared {
                 Wait::Peers { missing, absent }
             });
         }
-        let told = self.vitals.told(usize::from(self.committee.faults()));
+        let faults = usize::from(self.committee.faults());
+        let told = self.vitals.told(faults);
         let behind = told.saturating_sub(self.archive.certified().0);
         if behind > HEIGHTS_MAX {
             return Some(Wait::Heights(behind));
@@ -218,6 +234,10 @@ impl Shared {
         }
         if !self.vitals.has_rejoined.load(Ordering::Relaxed) {
             return Some(Wait::OwnBlock(self.vitals.bound.load(Ordering::Relaxed)));
+        }
+        let readers = self.vitals.readers.get().map_or(0, Readers::count);
+        if let missing @ 1.. = (faults + 1).min(needed).saturating_sub(readers) {
+            return Some(Wait::Readers(missing));
         }
         let last = self.vitals.certified.load(Ordering::Relaxed);
         if last == 0 {
@@ -230,7 +250,6 @@ impl Shared {
         if silent > most {
             return Some(Wait::NextHeight(silent / 1_000_000));
         }
-        let faults = usize::from(self.committee.faults());
         self.vitals.short_of(faults, self.archive.certified())
     }
 }

@@ -130,11 +130,11 @@ impl News {
         let up = self.peers.iter().filter(|peer| peer.told).count();
         let of = self.peers.len() - 1;
         if !came.is_empty() {
-            tracing::info!(peers = list(&came), "connected to {up} of {of} peers");
+            tracing::info!(came = list(&came), "connected to {up} of {of} peers");
         }
         if !gone.is_empty() {
             tracing::warn!(
-                peers = list(&gone),
+                gone = list(&gone),
                 "peers are gone: connected to {up} of {of}"
             );
         }

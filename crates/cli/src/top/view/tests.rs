@@ -183,6 +183,13 @@ fn one_that_joins_shows_how_far_it_is() {
 }
 
 #[test]
+fn one_that_catches_up_does_not_flatten_the_others() {
+    let curves = [[0.0, 0.0], [0.0, 0.0], [5.0, 10.0], [10.0, 800.0]].map(VecDeque::from);
+    let most = scale(curves.iter());
+    assert_eq!(curves.map(|it| curve(&it, most)), ["  ", "  ", "▄█", "██"]);
+}
+
+#[test]
 fn a_beacon_is_not_called_a_shard() {
     let (mut network, now) = (Network::new(["one".into()].into_iter()), Instant::now());
     let mut answer = says(0, 10, None);
