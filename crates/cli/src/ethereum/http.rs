@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail, ensure};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::{Request, Uri};
+use hyper::{Request, StatusCode, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
@@ -21,12 +21,14 @@ const DEADLINE: Duration = Duration::from_secs(30);
 
 pub(super) struct Node {
     address: Address,
+    /// What to see to where the node does not know a call.
+    doubt: &'static str,
     client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
 }
 
 impl Node {
     /// `flag` is where the address has come from.
-    pub(super) fn new(url: &str, flag: &str) -> anyhow::Result<Self> {
+    pub(super) fn new(url: &str, flag: &str, doubt: &'static str) -> anyhow::Result<Self> {
         let address = Address::read(url).context(flag.to_owned())?;
         let connector = HttpsConnectorBuilder::new()
             .with_tls_config(tls::settings()?)
@@ -35,6 +37,7 @@ impl Node {
             .build();
         Ok(Self {
             address,
+            doubt,
             client: Client::builder(TokioExecutor::new()).build(connector),
         })
     }
@@ -66,7 +69,14 @@ impl Node {
         let (status, body) = answer.with_context(|| format!("cannot read {name}"))?;
         if !status.is_success() {
             let said = self.quoted(&String::from_utf8_lossy(&body));
-            bail!("{name} answers {status}: {said}");
+            let colon = if said.is_empty() { "" } else { ": " };
+            let doubt = match status {
+                StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED => {
+                    format!("; {}", self.doubt)
+                }
+                _ => String::new(),
+            };
+            bail!("{name} answers {status}{colon}{said}{doubt}");
         }
         serde_json::from_slice(&body).with_context(|| format!("{name} answers something else"))
     }

@@ -30,7 +30,8 @@ struct Header {
 
 impl BeaconNode {
     pub(super) fn new(url: &str) -> anyhow::Result<Self> {
-        Node::new(url, "--beacon").map(Self)
+        let doubt = "is --beacon a consensus node that serves light clients, and has its network a final block yet?";
+        Node::new(url, "--beacon", doubt).map(Self)
     }
 
     async fn get<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
@@ -115,7 +116,11 @@ impl Log {
 
 impl ExecutionNode {
     pub(super) fn new(url: &str, vault: EthereumAddress) -> anyhow::Result<Self> {
-        let node = Node::new(url, "--execution")?;
+        let node = Node::new(
+            url,
+            "--execution",
+            "is --execution the JSON-RPC of an execution node?",
+        )?;
         Ok(Self { node, vault })
     }
 

@@ -52,7 +52,7 @@ impl Said {
 
     fn text(&self) -> String {
         if !self.open {
-            return "the vault is NOT open for this chain: pay nothing in".to_owned();
+            return "the vault is NOT open for this chain, or the node is of another network: pay nothing in".to_owned();
         }
         format!(
             "the vault is open for this chain; final deposits that wait for a relayer: {}",

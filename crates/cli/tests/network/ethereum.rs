@@ -72,7 +72,7 @@ async fn deposits_on_ethereum_reach_a_market() {
     ]);
     let told = String::from_utf8(told.stderr).unwrap();
     assert!(
-        told.contains("404 Not Found: there is no /.../astray"),
+        told.contains("404 Not Found: there is no /.../astray") && told.contains("consensus node"),
         "{told}"
     );
     assert!(!told.contains(KEY), "{told}");
