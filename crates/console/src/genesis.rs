@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
-use quorate_beacon::{Beacon, CryptoVerifier, Founding};
+use quorate_beacon::{Beacon, BeaconError, BeaconGenesisError, CryptoVerifier, Founding};
 use quorate_dkg::{Definition, Purpose};
-use quorate_types::{FirstCommittee, Genesis, Network};
+use quorate_types::{BeaconGenesis, FirstCommittee, Genesis, Network};
 
 use crate::ceremony::transcript;
 use crate::failure::{Failure, Kind, OrFail};
@@ -29,7 +29,8 @@ pub fn require_agreed(definition: &Definition) -> anyhow::Result<()> {
 fn unplanned(name: &str) -> anyhow::Error {
     anyhow!(
         "the definition of \"{name}\" does not say what a chain begins with: get the genesis file from the others, or let every \
-         member make it with the same `quorate genesis new --name ... --ceremony TRANSCRIPT --asset ...`"
+         member make it with the same `quorate genesis new --name ... --ceremony TRANSCRIPT --asset ...`; a shard's is the \
+         one that `genesis bind` wrote"
     )
 }
 
@@ -56,11 +57,39 @@ pub fn bound(mut shards: Vec<Genesis>, beacon: Option<Genesis>) -> anyhow::Resul
     for genesis in &mut shards {
         genesis.network = Some(network.clone());
         genesis.validate()?;
-        if genesis.beacon.is_some() {
-            Beacon::new(Founding::of(genesis)?, &CryptoVerifier).context("the beacon's part")?;
+        if let Some(part) = &genesis.beacon {
+            Beacon::new(Founding::of(genesis)?, &CryptoVerifier)
+                .map_err(|error| anyhow!("the beacon's part: {error}{}", remedy(&error, part)))?;
         }
     }
     Ok(shards)
+}
+
+/// Which file to correct: a ceremony is much work, and seldom at fault.
+fn remedy(error: &BeaconGenesisError, part: &BeaconGenesis) -> String {
+    const ANEW: &str =
+        "Correct beacon.toml, and make the beacon's genesis anew with `genesis new --beacon`";
+    match error {
+        BeaconGenesisError::Committee {
+            error: BeaconError::OtherMembers { .. },
+            ..
+        } => {
+            let is_listed = |key: &_| part.validators.iter().any(|first| first.identity == *key);
+            let members = part.committees.iter().flat_map(|first| &first.members);
+            match members.map(|it| it.identity).find(|key| !is_listed(key)) {
+                Some(member) => format!(": none of `validators` has the `identity` of the member {member}. {ANEW}"),
+                None => ": `quorate committee draw` says who makes which shard's key".into(),
+            }
+        }
+        BeaconGenesisError::Committee {
+            error: BeaconError::KeyUsed { .. },
+            ..
+        } => ". Two of the genesis files, the beacon's included, were made of one transcript: each chain has a ceremony of its own".into(),
+        BeaconGenesisError::Parameters(_)
+        | BeaconGenesisError::Assignment(_)
+        | BeaconGenesisError::Validator { .. } => format!(". {ANEW}"),
+        _ => String::new(),
+    }
 }
 
 fn first_committee(genesis: &Genesis) -> FirstCommittee {

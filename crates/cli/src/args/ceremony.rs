@@ -389,7 +389,7 @@ fn fingerprint(text: &str) -> Result<String, String> {
     if hexadecimal && (16..=CeremonyId::LENGTH * 2).contains(&digits.len()) {
         Ok(digits.to_lowercase())
     } else {
-        Err("a ceremony's id begins with 16 to 64 hexadecimal digits".into())
+        Err("a ceremony's id begins with 16 to 64 hexadecimal digits; with its spaces, put it in quotes".into())
     }
 }
 

@@ -14,7 +14,7 @@ pub(crate) enum GenesisCommand {
     New(Box<GenesisNewArgs>),
     /// Binds genesis files into a network of several shards: writes each anew, as DIR/shard-N.json, with all of them in it.
     Bind {
-        /// The shards' genesis files as `genesis new` wrote them, in the order of their numbers, from 1.
+        /// The shards' genesis files as `genesis new` wrote them, in the order of their numbers, from 1; two at least.
         #[arg(required = true, num_args = 2..)]
         files: Vec<PathBuf>,
         /// The genesis file of the beacon's chain, which `genesis new --beacon` wrote: written anew too, as DIR/beacon.json.
@@ -27,6 +27,7 @@ pub(crate) enum GenesisCommand {
     /// Checks a genesis file and shows it with its chain id.
     Show {
         /// The file.
+        #[arg(env = "QUORATE_GENESIS")]
         file: PathBuf,
         /// Show what clients pin and nothing else, as JSON: the beacon's key for a whole network, else the chain's own.
         #[arg(long)]

@@ -62,7 +62,9 @@ pub(crate) async fn run(args: CeremonyRunArgs, json: bool) -> Result<(), Failure
     if let Some(file) = &args.config
         && !file.with_file_name("genesis.json").exists()
     {
-        require_agreed(directory.ceremony.definition()).or_fail(Kind::File)?;
+        let agreed = require_agreed(directory.ceremony.definition()).or_fail(Kind::File);
+        let advice = "So run the ceremony without --config first; `quorate config new` writes that once there is a genesis file";
+        agreed.map_err(|failure| failure.advise(advice.to_owned()))?;
     }
     let config = configure(&args, &directory).or_fail(Kind::File)?;
     let secrets = match joined {

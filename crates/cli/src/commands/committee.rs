@@ -12,6 +12,7 @@ use quorate_files::genesis_file;
 use quorate_types::{FirstValidator, IdentityKey, NextCommittee, ShardId};
 use serde::Serialize;
 
+use super::genesis::warn_of_register;
 use crate::args::{CommitteeCommand, CommitteeDrawArgs, CommitteePlanArgs};
 
 pub(crate) fn run(command: CommitteeCommand, json: bool) -> Result<(), Failure> {
@@ -32,6 +33,7 @@ struct Drawn {
 
 fn draw(args: &CommitteeDrawArgs, json: bool) -> Result<(), Failure> {
     let beacon = genesis_file::read_beacon(&args.beacon).or_fail(Kind::File)?;
+    warn_of_register(&beacon, &args.beacon);
     let validators = beacon.validators.iter().map(|first| first.identity);
     let registry = Registry::new(validators.collect()).or_fail(Kind::File)?;
     let placement = beacon.rules.placement;

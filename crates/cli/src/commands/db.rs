@@ -33,13 +33,13 @@ pub(crate) fn run(command: DbCommand, json: bool) -> Result<(), Failure> {
             let state = args.state;
             let written = database::export(&place.directory(), &args.out, state, &mut told())
                 .map_err(|error| place.failed(error))?;
-            print_file(&args.out, &written, WRITTEN, json)
+            print_file(&args.out, &place.genesis, &written, WRITTEN, json)
         }
         DbCommand::Import(args) => {
             let place = Place::read(&args.config)?;
             let read =
                 database::import(&place.directory(), &args.file, &mut told()).map_err(failed)?;
-            print_file(&args.file, &read, "read in", json)
+            print_file(&args.file, &place.genesis, &read, "read in", json)
         }
     }
 }
@@ -157,7 +157,7 @@ fn verify(args: &DbVerifyArgs, json: bool) -> Result<(), Failure> {
     if let (Some(file), Some(genesis)) = (&args.file, &args.genesis) {
         let genesis = genesis_file::read(&genesis.value).or_fail(Kind::File)?;
         let found = database::check_file(&genesis, file, &mut told()).map_err(failed)?;
-        return print_file(file, &found, "verified", json);
+        return print_file(file, &genesis, &found, "verified", json);
     }
     let config = args.config.as_deref();
     let config = config.context("give --config FILE, or --file FILE and --genesis FILE");
@@ -322,6 +322,8 @@ const IN_LOG: &str = "; any newer ones are in the log alone until the validator'
 #[derive(Serialize)]
 struct ShownFile {
     file: String,
+    chain: String,
+    shard: u32,
     from_height: u64,
     to_height: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -333,12 +335,15 @@ struct ShownFile {
 
 fn print_file(
     file: &Path,
+    genesis: &Genesis,
     found: &FileSummary,
     done: &'static str,
     json: bool,
 ) -> Result<(), Failure> {
     let shown = ShownFile {
         file: file.display().to_string(),
+        chain: genesis.chain_id().to_hex(),
+        shard: genesis.shard.0,
         from_height: found.from.0,
         to_height: found.to.0,
         state_height: found.state_height.map(|height| height.0),
@@ -361,6 +366,7 @@ fn print_file(
         );
         output::list([
             (done, shown.file.clone()),
+            ("chain", format!("{}, shard {}", shown.chain, shown.shard)),
             ("certificates", heights),
             ("state", state),
             ("bytes", output::grouped(shown.bytes)),

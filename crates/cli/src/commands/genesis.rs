@@ -28,6 +28,7 @@ use quorate_types::{
 use serde::{Deserialize, Serialize};
 
 use self::beacon::ShownBeacon;
+pub(crate) use self::beacon::warn_of_register;
 pub(crate) use self::market::ShownMarket;
 use crate::args::{ChainArgs, GenesisCommand, GenesisNewArgs};
 
@@ -255,6 +256,7 @@ fn bind(files: &[PathBuf], beacon: Option<&Path>, out: &Path, json: bool) -> Res
     for genesis in shards.iter().chain(&beacon) {
         check_owners(genesis).or_fail(Kind::File)?;
     }
+    require_order(files, &shards).or_fail(Kind::File)?;
     let mut bound = bound(shards, beacon).or_fail(Kind::File)?;
     // The beacon stands last.
     let network = bound.last().and_then(|genesis| genesis.network.clone());
@@ -291,6 +293,22 @@ fn bind(files: &[PathBuf], beacon: Option<&Path>, out: &Path, json: bool) -> Res
     Ok(())
 }
 
+/// Names the file that is out of its place. A beacon's among them is told of when they are bound.
+fn require_order(files: &[PathBuf], shards: &[Genesis]) -> anyhow::Result<()> {
+    if shards.iter().any(|genesis| genesis.beacon.is_some()) {
+        return Ok(());
+    }
+    for ((file, genesis), expected) in files.iter().zip(shards).zip((1..).map(ShardId)) {
+        let (file, found) = (file.display(), genesis.shard);
+        ensure!(
+            found == expected,
+            "{file}: shard {found} stands where shard {expected} belongs: give the files in the order of their numbers, or make this \
+             one anew with `genesis new --shard {expected}`"
+        );
+    }
+    Ok(())
+}
+
 fn read_checked(file: &Path) -> Result<Genesis, Failure> {
     let genesis = genesis_file::read(file).or_fail(Kind::File)?;
     check_keys(&genesis)
@@ -309,7 +327,8 @@ fn build(args: &GenesisNewArgs, name: &str, committee: Committee) -> anyhow::Res
     let mut genesis = plan.genesis(name.to_owned(), quorum, group_key, members);
     if let Some(file) = &args.beacon {
         genesis.execution = Execution::Beacon;
-        genesis.beacon = Some(genesis_file::read_beacon(file)?);
+        let beacon = genesis.beacon.insert(genesis_file::read_beacon(file)?);
+        warn_of_register(beacon, file);
     }
     Ok(genesis)
 }

@@ -1,6 +1,7 @@
 //! `quorate db` on the directories of processes.
 
 use std::os::unix::fs::FileExt;
+use std::process::Stdio;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -147,6 +148,11 @@ async fn a_directory_is_checked_written_out_and_read_in() {
     let facts: Value = serde_json::from_str(&facts).unwrap();
     assert_eq!(facts["from_height"], 1, "{facts}");
     let genesis = committee.path("genesis.json").display().to_string();
+    let mut show = quorate(&["genesis", "show", "--json"]);
+    let shown = show.env("QUORATE_GENESIS", &genesis).stdout(Stdio::piped());
+    let shown: Value = serde_json::from_slice(&shown.output().unwrap().stdout).unwrap();
+    assert!(facts["chain"].is_string(), "{facts}");
+    assert_eq!(facts["chain"], shown["chain_id"], "{shown}");
     let check = ["verify", "--file", &file, "--genesis", &genesis, "--json"];
     let (code, checked, story) = db(&check);
     assert_eq!(code, Some(0), "{story}");

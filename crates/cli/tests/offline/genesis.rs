@@ -344,7 +344,22 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
     desk.write("beacon.toml", &greedy, 0o644);
     let drawn = desk.run(&[&draw[..], &["2"]].concat()).json();
     assert_eq!(drawn[0]["stopped_by"], Value::from(vec![ada.clone()]));
-    desk.write("beacon.toml", &rules, 0o644);
+    let overfull = greedy.replace("per_operator = 2", "per_operator = 1");
+    let no_spare = "no operator has a place to spare";
+    for (rules, warning) in [
+        (&greedy, ""),
+        (&overfull, "has 2 validators"),
+        (&rules, no_spare),
+    ] {
+        desk.write("beacon.toml", rules, 0o644);
+        let told = desk.run(&[&draw[..], &["2"]].concat()).err;
+        assert!(told.contains(warning), "{told}");
+        assert_eq!(
+            told.lines().count(),
+            usize::from(!warning.is_empty()),
+            "{told}"
+        );
+    }
 
     let new = |shard: &str, folder: &str, more: &[&str]| {
         let transcript = format!("net/{folder}/validator-0/key/transcript.bin");
@@ -364,6 +379,9 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
     let files = ["shard-1.json", "shard-2.json", "--beacon", "beacon.json"];
     desk.run(&[&bind[..], &files[..2], &files[3..]].concat())
         .fails(3, &["give it with --beacon"]);
+    desk.run(&[&bind[..], &["shard-2.json", "shard-1.json"]].concat())
+        .fails(3, &["shard-2.json: shard 2 stands where shard 1 belongs"]);
+    assert!(ran.err.contains(no_spare), "{}", ran.err);
     let bound = desk.run(&[&bind[..], &files].concat()).json();
     let beacon = desk.run(&["genesis", "show", "--json", "beacon.json"]);
     assert_eq!(beacon.json()["beacon"]["epoch_length"], 800_000);
@@ -428,15 +446,20 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
         std::fs::remove_file(desk.path("validator.toml")).unwrap();
     }
 
-    // A validator that nobody may run.
+    // A validator that nobody may run; and an operator's key in the place of an identity.
     let foreign = rules.replace(&format!("\"{ada}\", "), "");
-    assert_ne!(foreign, rules);
-    desk.write("beacon.toml", &foreign, 0o644);
-    std::fs::remove_file(desk.path("beacon.json")).unwrap();
-    let ran = new("0", "beacon", &["--beacon", "beacon.toml"]);
-    assert_eq!(ran.code, Some(0), "{}", ran.err);
-    std::fs::create_dir(desk.path("again")).unwrap();
+    let member = text(&definition["members"][0]["identity"]);
     let bind = ["genesis", "bind", "--json", "--out", "again"];
-    desk.run(&[&bind[..], &files].concat())
-        .fails(3, &["operator"]);
+    for (rules, warning, refusal) in [
+        (foreign, "not under `operators`", "no operator"),
+        (rules.replace(member, &ada), no_spare, member),
+    ] {
+        desk.write("beacon.toml", &rules, 0o644);
+        std::fs::remove_file(desk.path("beacon.json")).unwrap();
+        let ran = new("0", "beacon", &["--beacon", "beacon.toml"]);
+        assert_eq!(ran.code, Some(0), "{}", ran.err);
+        assert!(ran.err.contains(warning), "{}", ran.err);
+        desk.run(&[&bind[..], &files].concat())
+            .fails(3, &[refusal, "Correct beacon.toml"]);
+    }
 }

@@ -116,7 +116,7 @@ fn shards(genesis: &Genesis, given: &[(ShardId, String)]) -> anyhow::Result<Vec<
     for (shard, url) in given {
         let Some(network) = &genesis.network else {
             bail!(
-                "--shard {shard}: the chain \"{}\" stands alone",
+                "--shard {shard}: the chain \"{}\" stands alone. If it is to be a shard, give the genesis file that `genesis bind` wrote",
                 genesis.name
             );
         };
