@@ -68,7 +68,7 @@ pub fn bound(mut shards: Vec<Genesis>, beacon: Option<Genesis>) -> anyhow::Resul
 /// Which file to correct: a ceremony is much work, and seldom at fault.
 fn remedy(error: &BeaconGenesisError, part: &BeaconGenesis) -> String {
     const ANEW: &str =
-        "Correct beacon.toml, and make the beacon's genesis anew with `genesis new --beacon`";
+        "correct beacon.toml, and make the beacon's genesis anew with `genesis new --beacon`";
     match error {
         BeaconGenesisError::Committee {
             error: BeaconError::OtherMembers { .. },
@@ -77,7 +77,7 @@ fn remedy(error: &BeaconGenesisError, part: &BeaconGenesis) -> String {
             let is_listed = |key: &_| part.validators.iter().any(|first| first.identity == *key);
             let members = part.committees.iter().flat_map(|first| &first.members);
             match members.map(|it| it.identity).find(|key| !is_listed(key)) {
-                Some(member) => format!(": none of `validators` has the `identity` of the member {member}. {ANEW}"),
+                Some(member) => format!(": none of `validators` has the `identity` of the member {member}. If that shard's genesis is of the right ceremony, {ANEW}"),
                 None => ": `quorate committee draw` says who makes which shard's key".into(),
             }
         }
@@ -85,9 +85,13 @@ fn remedy(error: &BeaconGenesisError, part: &BeaconGenesis) -> String {
             error: BeaconError::KeyUsed { .. },
             ..
         } => ". Two of the genesis files, the beacon's included, were made of one transcript: each chain has a ceremony of its own".into(),
+        BeaconGenesisError::Committee {
+            error: BeaconError::OtherQuorum { .. },
+            ..
+        } => format!(": `quorum_per_mille` must give the quorum of the shard's ceremony. Hold that again with --quorum, or {ANEW}"),
         BeaconGenesisError::Parameters(_)
         | BeaconGenesisError::Assignment(_)
-        | BeaconGenesisError::Validator { .. } => format!(". {ANEW}"),
+        | BeaconGenesisError::Validator { .. } => format!("; {ANEW}"),
         _ => String::new(),
     }
 }

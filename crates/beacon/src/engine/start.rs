@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 
 use quorate_types::{
-    Committee, Epoch, EpochOrigin, EpochRecord, EpochRecordHash, Height, IdentityKey, ShardId,
-    ShardKey, SortedMap,
+    BeaconGenesis, ChainId, Committee, Epoch, EpochOrigin, EpochRecord, EpochRecordHash,
+    FirstValidator, Height, IdentityKey, Placement, ShardId, ShardKey, SortedMap, ThresholdKey,
 };
 
 use super::Beacon;
@@ -14,10 +14,49 @@ use super::parameters::Parameters;
 use super::state::{Anchor, Shard, State, Term, Turn};
 use super::validators::Validators;
 use super::verifier::Verifier;
+use crate::SHARDS_MAX;
 use crate::assignment::Assignment;
 use crate::registry::Registry;
 
+/// Checks the rules, and registers the first validators.
+fn register(
+    parameters: &Parameters,
+    first: &[FirstValidator],
+) -> Result<(Validators, Registry), BeaconGenesisError> {
+    parameters.check()?;
+    let mut validators = Validators::default();
+    for first in first {
+        let identity = first.identity;
+        validators
+            .found(parameters, first.operator, identity, first.encryption_key)
+            .map_err(|error| BeaconGenesisError::Validator { identity, error })?;
+    }
+    let registry = Registry::new(validators.seats().into_keys().collect())?;
+    Ok((validators, registry))
+}
+
 impl Beacon {
+    /// Checks rules and first validators before there are shards, or keys.
+    ///
+    /// # Errors
+    /// [`BeaconGenesisError`]: what [`Beacon::new`] refuses whatever the shards are.
+    pub fn check_register(genesis: &BeaconGenesis) -> Result<(), BeaconGenesisError> {
+        // The most shards have room for the most validators. Neither check reads network or key.
+        let parameters = Parameters {
+            network: ChainId([0; _]),
+            beacon_key: ThresholdKey([0; _]),
+            shards: SHARDS_MAX,
+            rules: genesis.rules.clone(),
+        };
+        let (_, registry) = register(&parameters, &genesis.validators)?;
+        // Only in a partition do the sizes of committees depend on how many there are.
+        let placement = genesis.rules.placement;
+        if placement != Placement::Partition {
+            Assignment::first(placement, 1, &registry, &genesis.seed)?;
+        }
+        Ok(())
+    }
+
     /// Starts a beacon at height 0, with the record of epoch 0.
     ///
     /// # Errors
@@ -27,15 +66,7 @@ impl Beacon {
         verifier: &'static dyn Verifier,
     ) -> Result<Self, BeaconGenesisError> {
         let parameters = founding.parameters;
-        parameters.check()?;
-        let mut validators = Validators::default();
-        for first in &founding.validators {
-            let identity = first.identity;
-            validators
-                .found(&parameters, first.operator, identity, first.encryption_key)
-                .map_err(|error| BeaconGenesisError::Validator { identity, error })?;
-        }
-        let registry = Registry::new(validators.seats().into_keys().collect())?;
+        let (validators, registry) = register(&parameters, &founding.validators)?;
         let shards = parameters.shards;
         let assignment = Assignment::first(
             parameters.rules.placement,

@@ -33,12 +33,12 @@ struct Drawn {
 
 fn draw(args: &CommitteeDrawArgs, json: bool) -> Result<(), Failure> {
     let beacon = genesis_file::read_beacon(&args.beacon).or_fail(Kind::File)?;
-    warn_of_register(&beacon, &args.beacon);
     let validators = beacon.validators.iter().map(|first| first.identity);
     let registry = Registry::new(validators.collect()).or_fail(Kind::File)?;
     let placement = beacon.rules.placement;
     let drawn = Assignment::first(placement, args.shards, &registry, &beacon.seed);
     let drawn = drawn.or_fail(Kind::File)?;
+    warn_of_register(&beacon, &args.beacon);
     let shards = (1..=args.shards).map(|shard| Drawn {
         shard,
         members: drawn

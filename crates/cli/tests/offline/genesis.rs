@@ -348,7 +348,7 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
     let no_spare = "no operator has a place to spare";
     for (rules, warning) in [
         (&greedy, ""),
-        (&overfull, "has 2 validators"),
+        (&overfull, "at most 1 validators"),
         (&rules, no_spare),
     ] {
         desk.write("beacon.toml", rules, 0o644);
@@ -446,13 +446,23 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
         std::fs::remove_file(desk.path("validator.toml")).unwrap();
     }
 
-    // A validator that nobody may run; and an operator's key in the place of an identity.
+    // A validator that nobody may run, an operator's key in the place of an identity, and rules that the shards do not fit.
     let foreign = rules.replace(&format!("\"{ada}\", "), "");
     let member = text(&definition["members"][0]["identity"]);
     let bind = ["genesis", "bind", "--json", "--out", "again"];
     for (rules, warning, refusal) in [
-        (foreign, "not under `operators`", "no operator"),
+        (foreign, "will refuse beacon.toml", "no operator"),
         (rules.replace(member, &ada), no_spare, member),
+        (
+            rules.replace("= 667", "= 900"),
+            no_spare,
+            "`quorum_per_mille`",
+        ),
+        (
+            rules.replace("\"everyone\"\n", "{ drawn = { seats = 16 } }\n"),
+            "will refuse",
+            "16",
+        ),
     ] {
         desk.write("beacon.toml", &rules, 0o644);
         std::fs::remove_file(desk.path("beacon.json")).unwrap();
@@ -460,6 +470,6 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
         assert_eq!(ran.code, Some(0), "{}", ran.err);
         assert!(ran.err.contains(warning), "{}", ran.err);
         desk.run(&[&bind[..], &files].concat())
-            .fails(3, &[refusal, "Correct beacon.toml"]);
+            .fails(3, &[refusal, "correct beacon.toml"]);
     }
 }

@@ -1,33 +1,20 @@
 //! A beacon's rules, which nobody can change later.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
+use quorate_beacon::Beacon;
 use quorate_console::output::grouped;
 use quorate_console::tell;
 use quorate_types::{BeaconGenesis, BeaconRules, Placement};
 use serde::Serialize;
 
-/// Warns of first validators that `genesis bind` will refuse, after all ceremonies; and of a register without room.
+/// Warns of what `genesis bind` will refuse, after all ceremonies; and of a register without room.
 pub(crate) fn warn_of_register(beacon: &BeaconGenesis, file: &Path) {
     let (file, rules) = (file.display(), &beacon.rules);
-    let most = u64::from(rules.validators_per_operator);
-    let mut runs: BTreeMap<_, u64> = rules.operators.iter().map(|key| (key, 0)).collect();
-    for first in &beacon.validators {
-        let (operator, identity) = (&first.operator, first.identity);
-        match runs.get_mut(operator) {
-            Some(count) => *count += 1,
-            None => tell!(
-                "warning: {file}: the validator {identity} has the operator {operator}, who is not under `operators`: `genesis bind` refuses that"
-            ),
-        }
-    }
-    for (operator, count) in runs.iter().filter(|(_, count)| **count > most) {
-        tell!(
-            "warning: {file}: the operator {operator} has {count} validators, and `validators_per_operator` is {most}: `genesis bind` refuses that"
-        );
-    }
-    if runs.values().all(|count| *count >= most) {
+    let places = rules.operators.len() as u64 * u64::from(rules.validators_per_operator);
+    if let Err(error) = Beacon::check_register(beacon) {
+        tell!("warning: `genesis bind` will refuse {file}: {error}");
+    } else if places == beacon.validators.len() as u64 {
         tell!(
             "warning: {file}: no operator has a place to spare, and none can be added later. Nobody could replace an ejected validator, \
              which may end all changes of committees: name more `operators`"
