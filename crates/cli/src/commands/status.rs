@@ -77,7 +77,7 @@ pub(crate) async fn run(args: StatusArgs, endpoint: &str, json: bool) -> Result<
         output::print(json, &info, |info| {
             let warning = match info.ready {
                 Some(false) => {
-                    "The validator is not ready: it may be behind, or the chain may stand.\n"
+                    "The validator is not ready: it may be behind or cut off, or the chain may stand.\n"
                 }
                 _ => "",
             };

@@ -4,6 +4,7 @@ use std::net::TcpListener;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_files::config::Config;
 
 use crate::committee::{Committee, ended, finished, until};
 
@@ -56,10 +57,17 @@ fn unusable_files_are_named() {
     assert_eq!(code, Some(9), "{story}");
     assert!(story.contains("keys"), "{story}");
 
+    let mut config = Config::read(&committee.config(3)).unwrap();
+    config.data_dir = committee.path("no/such/data");
+    std::fs::write(committee.config(3), config.to_toml()).unwrap();
     std::fs::remove_file(committee.path("genesis.json")).unwrap();
     let (code, story) = refused(&committee, 3);
     assert_eq!(code, Some(9), "{story}");
     assert!(story.contains("genesis.json"), "{story}");
+    assert!(
+        !committee.path("no").exists(),
+        "a refused start leaves nothing"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

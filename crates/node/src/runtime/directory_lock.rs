@@ -16,8 +16,8 @@ pub struct DirectoryInUse(PathBuf);
 pub struct DirectoryLock {
     /// None where the directory cannot be opened, of which the start tells, or the file system has no such locks.
     _directory: Option<File>,
-    /// The directory, if it was made for this.
-    made: Option<PathBuf>,
+    /// The directory and those above it, as far as they were made for this.
+    made: Vec<PathBuf>,
 }
 
 impl DirectoryLock {
@@ -27,7 +27,8 @@ impl DirectoryLock {
     /// [`DirectoryInUse`].
     #[inline]
     pub fn take(path: &Path) -> Result<Self, DirectoryInUse> {
-        let is_new = !path.exists();
+        let missing = path.ancestors().take_while(|path| !path.exists());
+        let made = missing.map(Path::to_owned).collect();
         let directory = create_directory(path).and_then(|()| File::open(path)).ok();
         match directory.as_ref().map(File::try_lock) {
             Some(Err(TryLockError::WouldBlock)) => return Err(DirectoryInUse(path.to_owned())),
@@ -39,7 +40,7 @@ impl DirectoryLock {
         }
         Ok(Self {
             _directory: directory,
-            made: is_new.then(|| path.to_owned()),
+            made,
         })
     }
 }
@@ -47,7 +48,7 @@ impl DirectoryLock {
 impl Drop for DirectoryLock {
     /// A start that was refused, perhaps for a slip in `data_dir`, leaves no empty directory behind.
     fn drop(&mut self) {
-        if let Some(path) = &self.made {
+        for path in &self.made {
             let _ = fs::remove_dir(path);
         }
     }

@@ -24,6 +24,9 @@ const SETTLED: u64 = 1_000_000;
 /// The same for what changes all the time.
 const SETTLED_MOST: u64 = 600_000_000;
 
+/// How long after a start peers may take to dial again, in microseconds.
+const DIALLED: u64 = 5_000_000;
+
 /// Watches until the node stops.
 pub(super) async fn run(shared: Arc<Shared>, health: Health, stop: CancellationToken) {
     let mut news = News::new(&shared);
@@ -142,6 +145,9 @@ impl News {
         if self.started_at.is_some_and(|height| height < certified) {
             self.started_at = None;
             tracing::info!(height = %certified, "certified the first height since the start");
+        }
+        if matches!(waits, Some(Wait::Readers(_))) && now.0 < DIALLED {
+            return;
         }
         if self
             .waits
