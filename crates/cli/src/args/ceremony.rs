@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use quorate_console::client::listener;
 use quorate_files::address::{ListenAddress, parse_listener};
-use quorate_types::{CeremonyId, ValidatorIndex};
+use quorate_types::ValidatorIndex;
 
 use super::chain::ChainArgs;
 use super::keys::{PassphraseArgs, ScryptArgs};
@@ -114,8 +114,8 @@ pub(crate) struct JoinArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: PathBuf,
     /// The ceremony's id (or how it begins, spaces are ignored) as it was read to you: another one is refused.
-    #[arg(long, value_name = "HEX", value_parser = fingerprint)]
-    pub(crate) expect: Option<String>,
+    #[arg(long, value_name = "HEX", num_args = 1.., action = clap::ArgAction::Set)]
+    pub(crate) expect: Vec<String>,
     #[command(flatten)]
     pub(crate) passphrase: PassphraseArgs,
 }
@@ -129,8 +129,8 @@ pub(crate) struct RunArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) definition: Option<PathBuf>,
     /// The ceremony's id (or how it begins) as it was read to you: another definition is refused.
-    #[arg(long, value_name = "HEX", value_parser = fingerprint, requires = "definition")]
-    pub(crate) expect: Option<String>,
+    #[arg(long, value_name = "HEX", num_args = 1.., action = clap::ArgAction::Set, requires = "definition")]
+    pub(crate) expect: Vec<String>,
     /// Once this member is complete, write a validator's configuration there, and genesis.json beside it, as `config new` does.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
@@ -383,16 +383,6 @@ pub(crate) struct AbandonArgs {
     pub(crate) finished: bool,
 }
 
-fn fingerprint(text: &str) -> Result<String, String> {
-    let digits: String = text.chars().filter(|c| !c.is_whitespace()).collect();
-    let hexadecimal = digits.chars().all(|c| c.is_ascii_hexdigit());
-    if hexadecimal && (16..=CeremonyId::LENGTH * 2).contains(&digits.len()) {
-        Ok(digits.to_lowercase())
-    } else {
-        Err("a ceremony's id begins with 16 to 64 hexadecimal digits; with its spaces, put it in quotes".into())
-    }
-}
-
 fn peer(text: &str) -> Result<(ValidatorIndex, String), String> {
     let parts = text.split_once('=');
     let parts = parts.and_then(|(index, address)| Some((index.parse().ok()?, address)));
@@ -428,13 +418,6 @@ mod tests {
             "2=0.0.0.0:7200",
         ] {
             assert!(peer(wrong).is_err(), "{wrong}");
-        }
-        assert_eq!(
-            fingerprint("AB cd 0123 4567 89ab").unwrap(),
-            "abcd0123456789ab"
-        );
-        for wrong in ["", "abcd", "0123456789abcdeg"] {
-            assert!(fingerprint(wrong).is_err(), "{wrong}");
         }
         assert_eq!(challenge(&"07".repeat(32)).unwrap(), [7; 32]);
         assert!(challenge("07").is_err());

@@ -11,7 +11,7 @@ use quorate_console::keys;
 use quorate_console::{output, shell};
 use quorate_dkg::Ceremony;
 use quorate_files::keystore::Passphrase;
-use quorate_types::ValidatorIndex;
+use quorate_types::{CeremonyId, ValidatorIndex};
 use serde::Serialize;
 
 use super::define;
@@ -102,13 +102,28 @@ impl Joining<'_> {
     }
 }
 
+/// The digits of `--expect`, if it is given. They are read out in groups, which a shell hands over one by one unless they are quoted.
+pub(super) fn expected(groups: &[String]) -> Result<Option<String>, Failure> {
+    if groups.is_empty() {
+        return Ok(None);
+    }
+    let digits: String = groups.concat().split_whitespace().collect();
+    let hexadecimal = digits.chars().all(|c| c.is_ascii_hexdigit());
+    if hexadecimal && (16..=CeremonyId::LENGTH * 2).contains(&digits.len()) {
+        return Ok(Some(digits.to_lowercase()));
+    }
+    let error = anyhow!("--expect: a ceremony's id begins with 16 to 64 hexadecimal digits");
+    Err(Failure::new(Kind::Usage, error))
+}
+
 pub(crate) fn run(args: &JoinArgs, json: bool) -> Result<(), Failure> {
+    let expect = expected(&args.expect)?;
     let joining = Joining {
         definition: &args.definition,
         identity: &args.identity_keystore,
         encryption: &args.encryption_keystore,
         dir: &args.dir,
-        expect: args.expect.as_deref(),
+        expect: expect.as_deref(),
     };
     let passphrase = args.passphrase.open_beside(joining.identity);
     let joined = joining.join(passphrase.or_fail(Kind::File)?)?;

@@ -21,7 +21,7 @@ use tokio::time::{Duration, Instant, MissedTickBehavior, interval_at};
 use tracing::info;
 
 use super::explain::Explained;
-use super::join::Joining;
+use super::join::{Joining, expected};
 use super::progress::Progress;
 use super::shown::ShownDefinition;
 use crate::args::{CeremonyRunArgs, ConfigFileArgs, ConfigNewArgs, Until};
@@ -141,13 +141,14 @@ fn configure(args: &CeremonyRunArgs, directory: &Directory) -> anyhow::Result<Ce
 /// Joins with the key stores of the working directory.
 fn join(args: &CeremonyRunArgs, definition: &Path, json: bool) -> Result<CeremonySecrets, Failure> {
     let identity = Path::new("identity.json");
+    let expect = expected(&args.expect)?;
     let passphrase = args.passphrase.open_beside(identity);
     let joining = Joining {
         definition,
         identity,
         encryption: Path::new("encryption.json"),
         dir: &args.dir,
-        expect: args.expect.as_deref(),
+        expect: expect.as_deref(),
     };
     let joined = joining.join(passphrase.or_fail(Kind::File)?)?;
     if !json {

@@ -144,7 +144,15 @@ fn strangers_and_other_directories_are_refused() {
     let refused = desk.try_join(1, "ceremony.json", &["--expect", other]);
     refused.fails(3, &["expected"]);
     assert!(!desk.path("m1/key").exists());
-    desk.try_join(1, "ceremony.json", &["--expect", &id[..32]])
+    for wrong in ["", "abcd", "0123456789abcdeg"] {
+        desk.try_join(1, "ceremony.json", &["--expect", wrong])
+            .fails(2, &["hexadecimal digits"]);
+    }
+    // Every group counts, in quotes or not.
+    let quoted = format!("{} {}", &id[..8], &id[8..16]).to_uppercase();
+    desk.try_join(1, "ceremony.json", &["--expect", &quoted, &other[16..32]])
+        .fails(3, &["expected"]);
+    desk.try_join(1, "ceremony.json", &["--expect", &quoted, &id[16..32]])
         .ok();
 
     // One changed byte makes it nobody's definition.
