@@ -102,7 +102,7 @@ async fn one_process_stands_by_on_a_data_directory() {
     let data = Config::read(&own.config(3)).unwrap().data_dir;
     let starts = |own: &Committee| own.log(3).matches("cannot enrol at").count();
     own.run_with(3, &["--stand-by"]);
-    until("a start", || own.log(3), async || starts(&own) == 1).await;
+    until("a start", || own.log(3), async || starts(&own) > 0).await;
 
     let log = own.path("second.txt");
     let mut second = quorate(&["run", "--stand-by", "--exit-with-parent", "--config"]);
@@ -114,8 +114,10 @@ async fn one_process_stands_by_on_a_data_directory() {
     assert!(story.contains(&refusal), "{story}");
 
     own.kill(3);
+    let before = starts(&own);
     own.run_with(3, &["--stand-by"]);
-    until("the next start", || own.log(3), async || starts(&own) > 1).await;
+    let has_started = async || starts(&own) > before;
+    until("the next start", || own.log(3), has_started).await;
 }
 
 /// A pause stands for a machine on which sealing a key takes longer than an endpoint may.

@@ -461,7 +461,7 @@ fn a_network_is_bound_with_a_beacon_that_starts_from_its_rules() {
         (
             rules.replace("\"everyone\"\n", "{ drawn = { seats = 16 } }\n"),
             "will refuse",
-            "16",
+            "members, not 16",
         ),
     ] {
         desk.write("beacon.toml", &rules, 0o644);
