@@ -124,6 +124,23 @@ tests:
               summary: a runs, but takes no part
               runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratenotready
 
+  - name: the page goes on when the last validator of a chain that stands ends too
+    interval: 30s
+    input_series:
+      - { series: 'up{job="quorate", instance="a"}', values: "1x9 0x20" }
+      - { series: 'quorate_certified_height{instance="a"}', values: "30x9 stale" }
+    alert_rule_test:
+      - { alertname: QuorateAllDown, eval_time: 6m }
+      - alertname: QuorateNothingCertified
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: page, instance: a }
+            exp_annotations:
+              summary: a has seen no certificate for a minute
+              runbook_url: https://github.com/quorate/quorate/blob/main/docs/watching.md#quoratenothingcertified
+      - { alertname: QuorateAllDown, eval_time: 7m, exp_alerts: *all-down }
+      - { alertname: QuorateNothingCertified, eval_time: 10m }
+
   - name: of two that stand by, one is missed by its committee
     interval: 30s
     input_series:

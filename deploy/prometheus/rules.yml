@@ -27,6 +27,8 @@ groups:
       # Empty blocks make heights as well, so this holds without traffic.
       - alert: QuorateNothingCertified
         expr: quorate_certified_height == quorate_certified_height offset 1m
+        # Until QuorateAllDown takes over, should the last validator go too.
+        keep_firing_for: 3m
         labels:
           severity: page
         annotations:
