@@ -54,6 +54,8 @@ struct ShownPeer {
     validator: u32,
     address: String,
     state: &'static str,
+    /// Whether it reads this validator's blocks; absent if the validator does not say.
+    reads: Option<bool>,
     highest_round: u64,
     rounds_behind: u64,
     silent_ms: Option<u64>,
@@ -61,6 +63,16 @@ struct ShownPeer {
 }
 
 impl ShownPeer {
+    /// Each side dials the other, so blocks may go one way alone.
+    fn state_text(&self) -> String {
+        let other_way = match (self.state, self.reads) {
+            ("connected", Some(false)) => ", does not read",
+            ("connecting" | "disconnected", Some(true)) => ", but reads",
+            _ => "",
+        };
+        format!("{}{other_way}", self.state)
+    }
+
     /// That of a connected peer is no present trouble, but tells of one that breaks rules again and again.
     fn last_error_text(&self) -> String {
         let cause = output::short_cause(&self.last_error);
@@ -161,6 +173,7 @@ impl ShownStatus {
                 ConnectionState::Disconnected => "disconnected",
                 ConnectionState::Unspecified => "unknown",
             },
+            reads: peer.reads,
             highest_round: peer.highest_round.unwrap_or_default(),
             rounds_behind: peer.rounds_behind.unwrap_or_default(),
             silent_ms: peer.silent_ms,
@@ -270,7 +283,7 @@ fn status_text(status: &ShownStatus) -> String {
         [
             peer.validator.to_string(),
             peer.address.clone(),
-            peer.state.to_owned(),
+            peer.state_text(),
             grouped(peer.highest_round),
             grouped(peer.rounds_behind),
             peer.silent_ms
@@ -301,6 +314,7 @@ mod tests {
                 validator: 1,
                 address: String::new(),
                 state,
+                reads: None,
                 highest_round: 0,
                 rounds_behind: 0,
                 silent_ms: None,

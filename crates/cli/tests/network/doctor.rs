@@ -265,6 +265,14 @@ async fn a_validator_that_runs_is_told_that_it_is_not_ready_or_not_heard() {
         start(&mut committee, index, right);
         until_shown(&committee, 0, words).await;
     }
+    // Ready, though the last one still looks for it elsewhere.
+    let admin = format!("http://{}", committee.listen(0).admin);
+    let status = finished(&["--json", "status", "--admin", &admin]).stdout;
+    let status: Value = serde_json::from_slice(&status).unwrap();
+    let reads = [0, 1, 2].map(|place| status["peers"][place]["reads"].as_bool());
+    assert_eq!(reads, [true, true, false].map(Some));
+    until_shown(&committee, 0, " connected, does not read").await;
+    until_shown(&committee, 3, "disconnected, but reads").await;
 }
 
 async fn the_advice_for_a_damaged_store_helps(committee: &mut Committee) {

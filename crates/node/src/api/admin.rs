@@ -124,6 +124,7 @@ fn peer_message(peer: &PeerView, highest: Round) -> PeerStatus {
             .silent
             .map(|silent| milliseconds(silent).unwrap_or(u64::MAX)),
         last_error: peer.last_error.clone(),
+        reads: Some(peer.reads),
     }
 }
 

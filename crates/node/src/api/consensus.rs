@@ -84,6 +84,10 @@ impl Readers {
     pub(crate) fn count(&self) -> usize {
         self.0.iter().filter(|it| it.place.is_reading()).count()
     }
+
+    pub(crate) fn has(&self, peer: ValidatorIndex) -> bool {
+        self.0[peer.position()].place.is_reading()
+    }
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -142,6 +142,11 @@ impl Vitals {
         self.readers.get_or_init(|| readers);
     }
 
+    /// Whether a peer reads this validator's blocks.
+    pub(crate) fn is_read_by(&self, peer: ValidatorIndex) -> bool {
+        self.readers.get().is_some_and(|readers| readers.has(peer))
+    }
+
     /// Whether the validator has heard enough to propose.
     pub(crate) fn may_propose(&self) -> bool {
         self.may_propose.load(Ordering::Relaxed)

@@ -78,6 +78,9 @@ pub struct PeerStatus {
     /// Why the last connection failed, for people; empty if none did.
     #[prost(string, tag = "8")]
     pub last_error: ::prost::alloc::string::String,
+    /// Whether it has reached this validator, and reads its blocks; absent if the validator does not say.
+    #[prost(bool, optional, tag = "9")]
+    pub reads: ::core::option::Option<bool>,
 }
 /// Sizes on disk.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

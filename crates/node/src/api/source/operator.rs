@@ -29,6 +29,8 @@ pub struct PeerView {
     pub address: String,
     /// The connection.
     pub state: ConnectionState,
+    /// Whether it reads this validator's blocks, over a connection of its own.
+    pub reads: bool,
     /// The highest round a block of it came for.
     pub highest_round: Round,
     /// Time since anything came from it.

@@ -75,6 +75,7 @@ fn status(shared: &Shared) -> NodeStatus {
                 } else {
                     ConnectionState::Disconnected
                 },
+                reads: shared.vitals.is_read_by(index),
                 highest_round: Round(shared.received[index.position()].load(Ordering::Relaxed)),
                 silent,
                 last_error: errors.get(&index).cloned().unwrap_or_default(),

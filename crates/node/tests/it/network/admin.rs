@@ -41,6 +41,7 @@ impl Operator for Fake {
                 identity: IdentityKey([1; 32]),
                 address: "localhost:1".to_owned(),
                 state: ConnectionState::Disconnected,
+                reads: true,
                 highest_round: Round(30),
                 silent: Some(Duration::from_secs(3)),
                 last_error: "refused".to_owned(),
@@ -98,6 +99,7 @@ async fn operators_see_status_and_evidence_and_may_stop() {
         (Some(11), Some(3_000))
     );
     assert_eq!(peer.state(), StateMessage::Disconnected);
+    assert_eq!(peer.reads, Some(true));
     assert_eq!(status.store.unwrap().log_segments, Some(2));
     assert_eq!(status.waits_for, "2 of 3 peers");
 
