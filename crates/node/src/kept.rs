@@ -18,7 +18,7 @@ use crate::fresh;
 use crate::started::{self, Runner};
 
 /// Directory in the data directory.
-const DIRECTORY: &str = "keys";
+pub(crate) const DIRECTORY: &str = "keys";
 /// Directory in that one, for committees of lost shards.
 const FOUNDING: &str = "founding";
 /// File in [`DIRECTORY`] with the identity that has made the keys.

@@ -21,8 +21,8 @@ pub mod started;
 pub mod tasks;
 pub mod time;
 
-pub use runtime::database;
 pub use runtime::{
     Addresses, DirectoryInUse, DirectoryLock, Node, NodeError, Ports, RivalError, SEAT_TAKEN,
     Stage, StartOptions, complete_peers, sitting, turned_at, two_faced,
 };
+pub use runtime::{access, database};

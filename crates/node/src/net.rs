@@ -41,7 +41,7 @@ pub use free_address::{could_listen, free_address, keep_address};
 pub use in_process::Calls;
 pub use incoming::{CONNECTIONS_PER_PEER_MAX, PeerIdentity, serve_members, serve_peers};
 pub(crate) use listener::lend_port;
-pub use listener::{ClientListener, SocketFile};
+pub use listener::{ClientListener, SocketFile, could_make_socket};
 pub use patience::Patience;
 pub use tls::PeerTls;
 pub use verifier::WrongServer;

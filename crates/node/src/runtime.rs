@@ -5,6 +5,7 @@
 //! queue between them is bounded, by a number or by the effects it answers, and they form no cycle that could wait for
 //! itself.
 
+pub mod access;
 mod addresses;
 mod api;
 mod archive;

@@ -3,6 +3,7 @@
 mod accounts;
 
 use std::io::IsTerminal;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -13,8 +14,8 @@ use quorate_console::tell;
 use quorate_files::config::{Config, ConfigError};
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, PublicKey};
-use quorate_node::NodeError;
 use quorate_node::database::{self, Check, DatabaseError, Directory, FileSummary, Part};
+use quorate_node::{NodeError, access};
 use quorate_types::{Genesis, IdentityKey};
 use serde::Serialize;
 
@@ -37,6 +38,7 @@ pub(crate) fn run(command: DbCommand, json: bool) -> Result<(), Failure> {
         }
         DbCommand::Import(args) => {
             let place = Place::read(&args.config)?;
+            place.warn_root();
             let read =
                 database::import(&place.directory(), &args.file, &mut told()).map_err(failed)?;
             print_file(&args.file, &place.genesis, &read, "read in", json)
@@ -62,6 +64,7 @@ impl Place {
             let error = anyhow!("{file} is no key store of an identity");
             return Err(Failure::new(Kind::File, error));
         };
+        access::store(&config.data_dir).or_fail(Kind::File)?;
         Ok(Self {
             config,
             genesis,
@@ -74,6 +77,19 @@ impl Place {
             path: &self.config.data_dir,
             genesis: &self.genesis,
             identity: self.identity,
+        }
+    }
+
+    /// What root writes, the validator's own user cannot read. The identity is that user's, for nobody else may read it.
+    fn warn_root(&self) {
+        let owner = std::fs::metadata(&self.config.identity_keystore).map(|found| found.uid());
+        if let Ok(owner @ 1..) = owner
+            && nix::unistd::geteuid().is_root()
+        {
+            let directory = self.config.data_dir.display();
+            tell!(
+                "warning: this writes as root, and the validator is user {owner}'s: `chown -R {owner}` {directory} before it starts"
+            );
         }
     }
 
@@ -268,6 +284,7 @@ fn prune(args: &DbPruneArgs, json: bool) -> Result<(), Failure> {
     keep.log_bytes = args.keep_log_bytes.unwrap_or(keep.log_bytes);
     let checked = place.config.check(&args.config);
     checked.map_err(blame_option).or_fail(Kind::Usage)?;
+    place.warn_root();
     let freed = database::prune(&place.directory(), &place.config.pruning, &mut told());
     let freed = freed.map_err(|error| place.failed(error))?;
     let shown = ShownFreed {

@@ -17,7 +17,7 @@ use anyhow::anyhow;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::{output, tell};
 use quorate_files::config::Config;
-use quorate_node::{complete_peers, share, turned_at};
+use quorate_node::{access, complete_peers, share, turned_at};
 use serde::Serialize;
 
 use self::finding::{Finding, Verdict};
@@ -34,6 +34,17 @@ struct Report {
     faults: usize,
     warnings: usize,
     findings: Vec<Finding>,
+}
+
+impl Report {
+    fn of(findings: Vec<Finding>) -> Self {
+        let count = |verdict| findings.iter().filter(|it| it.verdict == verdict).count();
+        Self {
+            faults: count(Verdict::Fail),
+            warnings: count(Verdict::Warn),
+            findings,
+        }
+    }
 }
 
 pub(crate) async fn run(args: DoctorArgs, json: bool) -> Result<(), Failure> {
@@ -56,6 +67,10 @@ pub(crate) async fn run(args: DoctorArgs, json: bool) -> Result<(), Failure> {
 }
 
 async fn look(mut config: Config) -> Report {
+    // All else would take what it cannot read for lost.
+    if let Err(error) = access::store_and_keys(&config.data_dir) {
+        return Report::of(vec![Finding::fail("data", error.to_string())]);
+    }
     let shares = [
         Some(&config.share_keystore),
         config.next_share_keystore.as_ref(),
@@ -83,18 +98,7 @@ async fn look(mut config: Config) -> Report {
     shards::look(&config, &known, &mut found).await;
     found.extend(disk::look(&config));
     found.extend(machine::look());
-
-    let count = |verdict| {
-        found
-            .iter()
-            .filter(|found| found.verdict == verdict)
-            .count()
-    };
-    Report {
-        faults: count(Verdict::Fail),
-        warnings: count(Verdict::Warn),
-        findings: found,
-    }
+    Report::of(found)
 }
 
 fn text(report: &Report) -> String {

@@ -7,8 +7,8 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_crypto::ShareSecret;
 use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
-use quorate_node::share;
 use quorate_node::{DirectoryLock, Node, NodeError, Ports, Stage, StartOptions};
+use quorate_node::{access, share};
 use quorate_store::tables::TablesError;
 use quorate_store::wal::WalError;
 use quorate_types::{Epoch, Round};
@@ -37,10 +37,11 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut stop = Stop::watch(args.exit_with_parent)?;
     let mut supervisor = Supervisor::find();
     let _lock = IdentityLock::to_run(&written.identity_keystore)?;
+    access::store_and_keys(&written.data_dir).or_fail(Kind::Start)?;
     let mut config = share::locate(written.clone());
     let identity = Secrets::open_newcomer(&config).or_fail(Kind::File)?;
     let mut secrets = with_shares(identity, &config, args.stand_by || args.lost_disk)?;
-    let _directory = DirectoryLock::take(&config.data_dir).or_fail(Kind::Start)?;
+    let mut directory = DirectoryLock::take(&config.data_dir).or_fail(Kind::Start)?;
     let usual = StartOptions {
         marked: true,
         stand_by: args.stand_by,
@@ -56,6 +57,7 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     };
     let mut ports = Ports::default();
     loop {
+        directory = directory.follow(&config.data_dir).or_fail(Kind::Start)?;
         let once = run_once(
             &config,
             secrets.duplicate(),

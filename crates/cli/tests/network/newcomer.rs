@@ -112,6 +112,11 @@ async fn one_process_stands_by_on_a_data_directory() {
     let story = std::fs::read_to_string(log).unwrap();
     let refusal = format!("another process runs on {}", data.display());
     assert!(story.contains(&refusal), "{story}");
+    for command in [&["prune"][..], &["import", "chain.export"]] {
+        let mut db = quorate(&[&["db"], command, &["--config"]].concat());
+        let refused = db.arg(own.config(3)).output().unwrap();
+        assert_eq!(refused.status.code(), Some(17), "{refused:?}");
+    }
 
     own.kill(3);
     let before = starts(&own);

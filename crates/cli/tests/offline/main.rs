@@ -19,6 +19,7 @@ mod proof;
 mod settle;
 mod solvency;
 mod top;
+mod unreadable;
 mod unwritable;
 
 use std::os::unix::fs::PermissionsExt;
@@ -61,11 +62,14 @@ impl Desk {
 
     /// Runs the program with these variables and no others.
     fn run_in(&self, variables: &[(&str, &str)], arguments: &[&str]) -> Ran {
-        let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
-            .args(arguments)
+        let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        command.args(arguments).env_clear();
+        self.finish(command.envs(variables.iter().copied()))
+    }
+
+    fn finish(&self, command: &mut Command) -> Ran {
+        let output = command
             .current_dir(&self.0)
-            .env_clear()
-            .envs(variables.iter().copied())
             .timeout(std::time::Duration::from_secs(60))
             .output()
             .unwrap();

@@ -7,6 +7,7 @@ use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Once};
 
+use nix::unistd::{AccessFlags, access};
 use quorate_files::address::ListenAddress;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixSocket, UnixStream};
 use tokio_util::either::Either;
@@ -102,21 +103,38 @@ pub(crate) fn lend_port(listener: &TcpListener) -> io::Result<TcpListener> {
     TcpListener::from_std(listener.as_fd().try_clone_to_owned()?.into())
 }
 
-/// Listens on a socket that its owner alone may use. One that a dead process has left is taken over, and one in use is not.
-async fn bind_socket(path: &Path) -> io::Result<UnixListener> {
+/// Fails as making a socket would, at a place where nobody listens.
+pub fn could_make_socket(path: &Path) -> io::Result<()> {
+    require_no_other(path)?;
+    let needed = AccessFlags::R_OK | AccessFlags::W_OK | AccessFlags::X_OK;
+    Ok(access(folder_of(path), needed)?)
+}
+
+fn require_no_other(path: &Path) -> io::Result<()> {
+    let is_socket = fs::metadata(path).is_ok_and(|found| found.file_type().is_socket());
+    if !is_socket && fs::symlink_metadata(path).is_ok() {
+        let why = "something else than a socket is there";
+        return Err(io::Error::new(ErrorKind::AlreadyExists, why));
+    }
+    Ok(())
+}
+
+fn folder_of(path: &Path) -> &Path {
     let folder = path
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty());
+    folder.unwrap_or(Path::new("."))
+}
+
+/// Listens on a socket that its owner alone may use. One that a dead process has left is taken over, and one in use is not.
+async fn bind_socket(path: &Path) -> io::Result<UnixListener> {
     // Of two processes that start at one time, the second finds what the first has made.
-    let turn = File::open(folder.unwrap_or(Path::new(".")))?;
+    let turn = File::open(folder_of(path))?;
     turn.lock()?;
     match UnixStream::connect(path).await {
-        Err(error) if error.kind() == ErrorKind::NotFound => {}
+        Err(error) if error.kind() == ErrorKind::NotFound => require_no_other(path)?,
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
-            if !fs::metadata(path)?.file_type().is_socket() {
-                let why = "something else than a socket is there";
-                return Err(io::Error::new(ErrorKind::AlreadyExists, why));
-            }
+            require_no_other(path)?;
             fs::remove_file(path)?;
         }
         // Too many wait to be accepted.

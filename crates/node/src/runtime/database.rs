@@ -2,7 +2,7 @@
 //!
 //! Nothing here trusts what is stored: certificates are verified under the group key of the genesis file, headers must form a
 //! chain, and everything else must lead to what the headers say. The lock of the tables keeps a running validator and these
-//! functions apart.
+//! functions apart; those that write also take that of the directory, which one that stands by holds.
 
 mod evidence;
 mod export;
@@ -33,6 +33,7 @@ use quorate_types::{
 use quorate_validator::LoggedError;
 
 use super::archive::stored::{PLACE, STATE};
+use super::directory_lock::DirectoryLock;
 use super::error::NodeError;
 use super::store::Owner;
 
@@ -67,7 +68,7 @@ pub type Progress<'a> = &'a mut dyn FnMut(&'static str, u64, u64);
 #[derive(Debug, thiserror::Error)]
 pub enum DatabaseError {
     /// A validator, or another of these commands, uses the directory.
-    #[error("{}: a validator runs on this data directory; stop it first", path.display())]
+    #[error("{}: a validator runs on this data directory, or `quorate db` works on it; stop it first", path.display())]
     Busy {
         /// The directory.
         path: PathBuf,
@@ -320,6 +321,13 @@ impl Directory<'_> {
                 path: self.path.to_owned(),
             })
         }
+    }
+
+    /// Keeps validators out, also while the tables are closed.
+    fn lock(&self) -> Result<DirectoryLock, DatabaseError> {
+        DirectoryLock::take(self.path).map_err(|_| DatabaseError::Busy {
+            path: self.path.to_owned(),
+        })
     }
 
     /// Tells that the directory is in use from other errors of opening it.

@@ -14,8 +14,9 @@ pub struct DirectoryInUse(PathBuf);
 /// Held until it is dropped, or the process ends in whatever way. It is on the directory itself: it takes no room on a full disk, and
 /// no copy has it.
 pub struct DirectoryLock {
-    /// None where the directory cannot be opened, of which the start tells, or the file system has no such locks.
-    _directory: Option<File>,
+    path: PathBuf,
+    /// None where the directory cannot be opened, of which whoever uses it tells.
+    directory: Option<File>,
     /// The directory and those above it, as far as they were made for this.
     made: Vec<PathBuf>,
 }
@@ -39,9 +40,24 @@ impl DirectoryLock {
             Some(Ok(())) | None => {}
         }
         Ok(Self {
-            _directory: directory,
+            path: path.to_owned(),
+            directory,
             made,
         })
+    }
+
+    /// This lock if it is on `path`, or else one that is.
+    ///
+    /// # Errors
+    /// [`DirectoryInUse`].
+    #[inline]
+    pub fn follow(self, path: &Path) -> Result<Self, DirectoryInUse> {
+        if self.directory.is_some() && self.path == path {
+            return Ok(self);
+        }
+        // The same directory may have got another name.
+        drop(self);
+        Self::take(path)
     }
 }
 
@@ -51,5 +67,43 @@ impl Drop for DirectoryLock {
         for path in &self.made {
             let _ = fs::remove_dir(path);
         }
+        // Closing is not enough while a child that is being started has the descriptor too.
+        if let Some(directory) = &self.directory {
+            let _ = directory.unlock();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lock_follows_to_another_directory_or_name() {
+        let place = tempfile::tempdir().unwrap();
+        let [first, second, renamed] = ["a", "b", "c"].map(|name| place.path().join(name));
+        let is_held = |path| DirectoryLock::take(path).is_err();
+
+        let lock = DirectoryLock::take(&first).unwrap().follow(&first).unwrap();
+        assert!(is_held(&first));
+        let lock = lock.follow(&second).unwrap();
+        assert_eq!((is_held(&first), is_held(&second)), (false, true));
+        fs::rename(&second, &renamed).unwrap();
+        let lock = lock.follow(&renamed).unwrap();
+        assert!(is_held(&renamed));
+
+        let _other = DirectoryLock::take(&first).unwrap();
+        assert!(lock.follow(&first).is_err());
+    }
+
+    #[test]
+    fn a_directory_that_could_not_be_made_is_locked_later() {
+        let place = tempfile::tempdir().unwrap();
+        let path = place.path().join("data");
+        fs::write(&path, "in the way").unwrap();
+        let lock = DirectoryLock::take(&path).unwrap();
+        fs::remove_file(&path).unwrap();
+        let _lock = lock.follow(&path).unwrap();
+        assert!(DirectoryLock::take(&path).is_err());
     }
 }

@@ -182,7 +182,8 @@ pub enum NodeError {
     Rival(#[from] RivalError),
     /// An address cannot be listened on.
     #[error(
-        "{what} listener: {address}: {error}; is this validator running already? If not, choose another address in the configuration"
+        "{what} listener: {address}: {error}; {}choose another address in the configuration",
+        if error.kind() == std::io::ErrorKind::AddrInUse { "is this validator running already? If not, " } else { "" }
     )]
     Listen {
         /// Which listener.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_console::client::Client;
 use quorate_files::address::ListenAddress;
 use quorate_files::config::Config;
-use quorate_node::net::could_listen;
+use quorate_node::net::{could_listen, could_make_socket};
 use quorate_node::{SEAT_TAKEN, database, share};
 use quorate_rpc::admin::v1::{GetStatusRequest, GetStatusResponse};
 use quorate_rpc::common::v1::ErrorReason;
@@ -173,12 +173,13 @@ fn is_free(address: &ListenAddress) -> io::Result<bool> {
         // Binding would make a file.
         ListenAddress::Unix(path) => match UnixStream::connect(path) {
             Ok(_) => Ok(false),
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => Ok(true),
-            Err(error) if error.kind() == ErrorKind::NotFound => {
-                let folder = path
-                    .parent()
-                    .filter(|folder| !folder.as_os_str().is_empty());
-                folder.map_or(Ok(true), |folder| std::fs::metadata(folder).map(|_| true))
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    ErrorKind::ConnectionRefused | ErrorKind::NotFound
+                ) =>
+            {
+                could_make_socket(path).map(|()| true)
             }
             Err(error) => Err(error),
         },

@@ -94,6 +94,8 @@ pub fn import(
     progress: Progress<'_>,
 ) -> Result<FileSummary, DatabaseError> {
     let path = directory.path;
+    let _lock = directory.lock()?;
+    // A validator of 0.1.0 locks its tables alone.
     if in_use(path).is_ok_and(|is_used| is_used) {
         return Err(DatabaseError::Busy {
             path: path.to_owned(),
@@ -105,13 +107,7 @@ pub fn import(
             path: path.to_owned(),
         });
     }
-    let is_new = !path.exists();
-    let imported = fill(directory, file, progress);
-    if imported.is_err() && is_new {
-        // Best effort: an empty directory does no harm.
-        let _ = std::fs::remove_dir(path);
-    }
-    imported
+    fill(directory, file, progress)
 }
 
 fn fill(

@@ -43,6 +43,7 @@ pub fn prune(
     keep: &Pruning,
     progress: Progress<'_>,
 ) -> Result<Freed, DatabaseError> {
+    let _lock = directory.lock()?;
     directory.require_data()?;
     let log_directory = directory.path.join(store::LOG_DIRECTORY);
     let tables_file = directory.path.join(store::TABLES_FILE);
