@@ -148,6 +148,13 @@ pub fn grouped(number: impl Into<u128>) -> String {
     text
 }
 
+/// Members by their places: `0, 2, 3`.
+#[must_use]
+pub fn listed(members: &[u16]) -> String {
+    let members: Vec<String> = members.iter().map(u16::to_string).collect();
+    members.join(", ")
+}
+
 /// An error as short as a table needs it: the innermost message if it is a chain of them, as gRPC's errors are shown.
 pub fn short_cause(error: &str) -> String {
     let innermost = error

@@ -3,7 +3,7 @@
 //! The old program is today's, which pretends to know the first rules alone; or a released one, if `QUORATE_RELEASED` names it.
 
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
@@ -62,30 +62,83 @@ fn watch(committee: &Committee) -> JoinHandle<Duration> {
 }
 
 /// The same members go on with the shares that they have, and all but one have said so. Gives the last height of the old term.
-fn turn(committee: &Committee, epoch: &str) -> u64 {
+fn turn(committee: &Committee, epoch: &str, warning: Option<&str>) -> u64 {
     let transcript = ["--transcript", "validator-0/key/transcript.bin"];
     let next = [
         &["--genesis", "genesis.json", "--epoch", epoch],
         &transcript[..],
     ]
     .concat();
+    let say = |words: &[&[&str]]| {
+        let mut command = quorate(&words.concat());
+        command.args(&next).current_dir(committee.path(""));
+        command.stdout(Stdio::piped());
+        command.output().unwrap()
+    };
     let endpoint = committee.public(0);
     let mut turn = vec!["epoch", "turn", "--endpoint", &endpoint];
     let seats = ALL.map(|index| format!("validator-{index}/seat-{epoch}.json"));
     for index in &ALL[..LEFT_BEHIND] {
         let share = format!("validator-{index}/key/share.json");
-        let files = ["--share-keystore", &share, "--out", &seats[*index]];
-        run(committee, &[&["epoch", "seat"], &next[..], &files].concat());
+        let config = format!("validator-{index}/validator.toml");
+        let files = ["--share-keystore", &share, "--config", &config];
+        // Nothing but the configuration names the passphrase.
+        let signed = say(&[&["epoch", "seat", "--out", &seats[*index]], &files]);
+        assert!(signed.status.success(), "{signed:?}");
         turn.extend(["--seat", &seats[*index]]);
     }
-    let turned = run(committee, &[&turn[..], &next].concat());
+    let turned = say(&[&turn, &["--seat", &seats[0], "--json"]]);
+    let story = String::from_utf8(turned.stderr).unwrap();
+    assert!(turned.status.success(), "{story}");
+    assert_eq!(story.contains("warning"), warning.is_some(), "{story}");
+    assert!(story.contains(warning.unwrap_or_default()), "{story}");
+    let turned: serde_json::Value = serde_json::from_slice(&turned.stdout).unwrap();
     assert_eq!(turned["rules"], 2);
-    let mut again = quorate(&[&turn[..], &next].concat());
-    let again = again.current_dir(committee.path("")).output().unwrap();
-    let story = String::from_utf8(again.stderr).unwrap();
+    let story = String::from_utf8(say(&[&turn]).stderr).unwrap();
     let done = format!("epoch {epoch} sits already, under rules 2");
     assert!(story.contains(&done), "{story}");
     turned["after_height"].as_u64().unwrap()
+}
+
+/// Words for an epoch that is not the next one, and two of one member.
+fn slips_before_the_turn(committee: &Committee) {
+    let next = [
+        "--genesis",
+        "genesis.json",
+        "--epoch",
+        "5",
+        "--transcript",
+        "validator-0/key/transcript.bin",
+    ];
+    let words = ["0.json", "1.json", "2.json", "old.json"];
+    for ((member, rules), out) in [(0, "2"), (1, "2"), (2, "2"), (1, "1")]
+        .into_iter()
+        .zip(words)
+    {
+        let share = format!("validator-{member}/key/share.json");
+        let seat = [
+            "epoch",
+            "seat",
+            "--share-keystore",
+            &share,
+            "--rules",
+            rules,
+            "--out",
+            out,
+        ];
+        run(committee, &[&seat[..], &next].concat());
+    }
+    for (given, reason) in [
+        (3, "sign again, with --epoch 1"),
+        (4, "1.json and old.json are two words of member 1"),
+    ] {
+        let mut turn = quorate(&["epoch", "turn", "--endpoint", &committee.public(0)]);
+        turn.args(next)
+            .args(words[..given].iter().flat_map(|word| ["--seat", word]));
+        let refused = turn.current_dir(committee.path("")).output().unwrap();
+        let story = String::from_utf8(refused.stderr).unwrap();
+        assert!(story.contains(reason), "{story}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -139,7 +192,8 @@ async fn validators_are_upgraded_one_by_one_and_a_turn_brings_the_rules() {
         (&1.into(), &serde_json::json!([3]))
     );
 
-    let after = turn(&committee, "1");
+    slips_before_the_turn(&committee);
+    let after = turn(&committee, "1", Some("members 3 know no rules 2"));
     committee.reach(&ALL[..LEFT_BEHIND], after + 10).await;
     assert_eq!(run(&committee, &status)["rules"], 2);
 
@@ -167,7 +221,7 @@ async fn validators_are_upgraded_one_by_one_and_a_turn_brings_the_rules() {
     )
     .await;
     // The next turn takes the members' consent.
-    let after = turn(&committee, "2").max(after);
+    let after = turn(&committee, "2", None).max(after);
     std::fs::write(committee.path("watched"), "").unwrap();
     let longest = watched.await.unwrap();
     eprintln!("longest time without a certified height: {longest:?}");
