@@ -5,7 +5,9 @@ mod connection;
 mod courier;
 mod desk;
 mod endpoints;
+mod house;
 mod lookout;
+mod unheard;
 mod watched;
 
 use std::collections::BTreeMap;
@@ -37,10 +39,10 @@ use crate::args::VenueArgs;
 use crate::commands::run::Stop;
 use crate::log;
 use config::Config;
-use connection::House;
 use courier::Courier;
 use desk::Desk;
 use endpoints::{Endpoints, STALL, require_served};
+use house::House;
 use lookout::Lookout;
 use watched::Watched;
 
@@ -292,7 +294,7 @@ async fn listen_to_clients(listener: TcpListener, house: House) {
             Ok((stream, _)) => {
                 let house = house.clone();
                 connections.spawn(async move {
-                    house.serve(stream).await;
+                    connection::serve(house, stream).await;
                     drop(seat);
                 });
             }

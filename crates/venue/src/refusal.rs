@@ -15,12 +15,12 @@ pub enum Refusal {
     NotLoggedIn,
     /// What should prove that does not.
     #[error(
-        "log in with an order of no lots, for this venue, whose nonce is the connection's challenge, signed by the account's owner"
+        "log in with an order of no lots, for the chain, shard and venue of `hello`, whose nonce is its challenge, signed by the account's owner"
     )]
     BadLogin,
     /// The venue has not heard from the chain yet, or not for long; or batches of a lost journal may still come.
     #[error(
-        "the venue does not know the market's state, or waits after a lost journal: try again in a moment"
+        "the venue does not know the market's state, or waits after a lost journal: try again later"
     )]
     NotReady,
     /// Too much waits to be certified.

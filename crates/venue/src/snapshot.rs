@@ -86,12 +86,15 @@ fn most(limit: usize) -> u32 {
 
 impl State {
     /// The version of the encoding.
-    const VERSION: u16 = 3;
+    const VERSION: u16 = 4;
+    /// One that is read too: it lacks `began`.
+    const WITHOUT_BEGAN: u16 = 3;
 }
 
 impl Encode for State {
     fn encode(&self, out: &mut Vec<u8>) {
         Self::VERSION.encode(out);
+        self.began.encode(out);
         self.arrivals.encode(out);
         self.count.encode(out);
         self.reports.encode(out);
@@ -131,8 +134,15 @@ impl State {
 
 impl Decode for State {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
-        decode_version(reader, "state of a venue", Self::VERSION)?;
+        let began = match decode_version(reader, "state of a venue", Self::VERSION) {
+            Err(CodecError::Version {
+                found: Self::WITHOUT_BEGAN,
+                ..
+            }) => 0,
+            known => known.and_then(|()| Decode::decode(reader))?,
+        };
         let mut state = Self {
+            began,
             arrivals: Decode::decode(reader)?,
             count: Decode::decode(reader)?,
             reports: Decode::decode(reader)?,

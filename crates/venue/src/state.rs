@@ -71,6 +71,8 @@ pub struct State {
     pub(crate) count: u64,
     /// The same for the next report of a trade.
     pub(crate) reports: u64,
+    /// Reports up to this one are those of earlier journals, if there were any.
+    pub(crate) began: u64,
     /// The newest epoch of the market that was seen, and the losses before it.
     pub(crate) epoch: Epoch,
     pub(crate) losses: Losses,
@@ -120,15 +122,21 @@ impl State {
         self.clients.contains_key(account)
     }
 
-    /// Requires that every report to an account after this one is remembered.
+    /// Requires that every report to an account after this one is remembered. Whoever has heard of one from before this journal has
+    /// missed all that the lost one had after it.
     ///
     /// # Errors
     /// [`Refusal::Forgotten`].
     pub fn require_remembered(&self, account: &AccountId, report: u64) -> Result<(), Refusal> {
-        match self.clients.get(account).map(|client| client.forgotten) {
-            Some(after) if after > report => Err(Refusal::Forgotten { after }),
-            _ => Ok(()),
+        let forgotten = self
+            .clients
+            .get(account)
+            .map_or(0, |client| client.forgotten);
+        if report < forgotten || (1..self.began).contains(&report) {
+            let after = forgotten.max(self.began);
+            return Err(Refusal::Forgotten { after });
         }
+        Ok(())
     }
 
     /// Whose orders rest, and whose trades are under way, or would be again after a loss.
@@ -200,6 +208,9 @@ impl State {
                 void.into_iter().try_for_each(|past| self.revive(past))
             }
             Record::Started(number) => {
+                if self.reports == 0 {
+                    self.began = *number;
+                }
                 self.count = self.count.max(*number);
                 self.reports = self.reports.max(*number);
                 Ok(())

@@ -6,22 +6,23 @@ use std::time::Duration;
 
 use futures_util::stream::FuturesOrdered;
 use futures_util::{SinkExt, StreamExt};
-use quorate_crypto::identity;
 use quorate_node::random;
 use quorate_settlement::SignedOrder;
-use quorate_types::{AccountId, ChainId, DomainTag, ShardId};
+use quorate_types::AccountId;
 use quorate_venue::Refusal;
 use quorate_venue::message::{Answer, Call, Channel, Hello, Request, Told};
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
-use tokio::sync::{broadcast, mpsc, oneshot};
-use tokio::time::{Instant, interval, sleep, timeout};
-use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio::sync::{broadcast, oneshot};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, interval, timeout};
+use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
+use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, accept_async_with_config};
 
 use super::desk::{Answered, Input, News, Since};
-use super::watched::Watched;
+use super::house::House;
 
 /// Most bytes of a request: an order takes some 600.
 const REQUEST_BYTES_MAX: usize = 16 * 1024;
@@ -33,25 +34,12 @@ const CHANNELS_MAX: usize = 1_024;
 const PATIENCE: Duration = Duration::from_secs(10);
 /// How often a client is asked whether it is there.
 const PING: Duration = Duration::from_secs(15);
-/// How long a login may wait for the chain's state of its account, and how often to look.
-const LOGIN: Duration = Duration::from_secs(10);
-const LOOK: Duration = Duration::from_millis(50);
-
-/// What all connections share.
-#[derive(Clone)]
-pub(super) struct House {
-    pub(super) chain: ChainId,
-    pub(super) shard: ShardId,
-    pub(super) venue: AccountId,
-    pub(super) desk: mpsc::Sender<Input>,
-    pub(super) news: broadcast::Sender<News>,
-    pub(super) watched: Watched,
-}
 
 /// Why a connection ends.
 enum End {
     Left,
     Slow,
+    TooLong,
 }
 
 impl<E: std::error::Error> From<E> for End {
@@ -69,37 +57,49 @@ struct Connection {
     accounts: BTreeSet<AccountId>,
     /// What it follows, and the last number that it has of that.
     channels: BTreeMap<Channel, Option<u64>>,
+    /// The login that is under way, one at most, with the id of its call.
+    login: JoinSet<(Value, Result<AccountId, Refusal>)>,
+    /// Calls that may depend on it, in order. All others go on meanwhile.
+    held: Vec<Call>,
 }
 
-impl House {
-    /// Serves a client until it leaves.
-    pub(super) async fn serve(self, stream: TcpStream) {
-        let config = WebSocketConfig::default()
-            .max_message_size(Some(REQUEST_BYTES_MAX))
-            .max_frame_size(Some(REQUEST_BYTES_MAX));
-        // Orders are short, and nobody wants them to wait for more.
-        let _ = stream.set_nodelay(true);
-        let accepted = timeout(PATIENCE, accept_async_with_config(stream, Some(config))).await;
-        let Ok(Ok(socket)) = accepted else {
-            return;
-        };
-        let news = self.news.subscribe();
-        let connection = Connection {
-            house: self,
-            socket,
-            challenge: challenge(),
-            accounts: BTreeSet::new(),
-            channels: BTreeMap::new(),
-        };
-        connection.run(news).await;
-    }
+/// Serves a client until it leaves.
+pub(super) async fn serve(house: House, stream: TcpStream) {
+    let config = WebSocketConfig::default()
+        .max_message_size(Some(REQUEST_BYTES_MAX))
+        .max_frame_size(Some(REQUEST_BYTES_MAX));
+    // Orders are short, and nobody wants them to wait for more.
+    let _ = stream.set_nodelay(true);
+    let accepted = timeout(PATIENCE, accept_async_with_config(stream, Some(config))).await;
+    let Ok(Ok(socket)) = accepted else {
+        return;
+    };
+    let news = house.news.subscribe();
+    let connection = Connection {
+        house,
+        socket,
+        challenge: challenge(),
+        accounts: BTreeSet::new(),
+        channels: BTreeMap::new(),
+        login: JoinSet::new(),
+        held: Vec::new(),
+    };
+    connection.run(news).await;
 }
 
 impl Connection {
     async fn run(mut self, news: broadcast::Receiver<News>) {
-        if let Err(End::Slow) = self.attend(news).await {
-            let _ = timeout(PATIENCE, self.socket.close(None)).await;
+        let too_long = CloseFrame {
+            code: CloseCode::Size,
+            reason: "a request has at most 16 KiB".into(),
+        };
+        if let Err(end @ (End::Slow | End::TooLong)) = self.attend(news).await {
+            let why = matches!(end, End::TooLong).then_some(too_long);
+            let _ = timeout(PATIENCE, self.socket.close(why)).await;
         }
+        drop(self.socket);
+        // One that fails gives its account's place back.
+        self.login.join_next().await;
     }
 
     async fn attend(&mut self, mut news: broadcast::Receiver<News>) -> Result<(), End> {
@@ -114,32 +114,17 @@ impl Connection {
         let mut ping = interval(PING);
         let mut heard = Instant::now();
         loop {
+            let mut calls = Vec::new();
             tokio::select! {
-                message = self.socket.next(), if asked.len() < ASKED_MAX => {
+                message = self.socket.next(), if asked.len() + self.held.len() < ASKED_MAX => {
                     heard = Instant::now();
-                    match message.ok_or(End::Left)?? {
-                        Message::Text(text) => {
-                            let Call { id, request } = Call::read(&text);
-                            match self.begin(request).await? {
-                                Begun::Done(result) => asked.push_back(answer(id, None, result)),
-                                Begun::Asked(reply) => {
-                                    asked.push_back(answer(id, Some(reply), Err(Refusal::NotReady)));
-                                }
-                                Begun::Following(told) => {
-                                    let names: Vec<String> = self.channels.keys().map(ToString::to_string).collect();
-                                    let done = Answer::new(id, Ok(json!(names)));
-                                    self.say(text_of(&done)).await?;
-                                    self.tell(told).await?;
-                                }
-                            }
-                        }
-                        Message::Binary(_) => {
-                            let refusal = Refusal::Malformed("requests are frames of text");
-                            asked.push_back(answer(Value::Null, None, Err(refusal)));
-                        }
-                        Message::Close(_) => return Err(End::Left),
-                        _ => {}
-                    }
+                    calls.extend(call_of(message.ok_or(End::Left)?)?);
+                }
+                Some(ended) = self.login.join_next() => {
+                    let (id, account) = ended?;
+                    self.accounts.extend(account.ok());
+                    asked.push_back(answer(id, None, account.map(|_| json!("ok"))));
+                    calls = std::mem::take(&mut self.held);
                 }
                 Some(done) = asked.next() => self.say(done).await?,
                 told = news.recv() => match told {
@@ -154,6 +139,65 @@ impl Connection {
                     self.send(Message::Ping(Vec::new().into())).await?;
                 }
             }
+            for call in calls {
+                if self.must_wait(&call) {
+                    self.held.push(call);
+                    continue;
+                }
+                let Call { id, request } = call;
+                match self.begin(request).await? {
+                    Begun::Done(result) => asked.push_back(answer(id, None, result)),
+                    Begun::Asked(reply) => {
+                        asked.push_back(answer(id, Some(reply), Err(Refusal::NotReady)))
+                    }
+                    Begun::Login(signed) => {
+                        let (house, challenge) = (self.house.clone(), self.challenge);
+                        self.login
+                            .spawn(async move { (id, house.log_in(&signed, challenge).await) });
+                    }
+                    Begun::Following(told) => {
+                        let names: Vec<String> =
+                            self.channels.keys().map(ToString::to_string).collect();
+                        let done = Answer::new(id, Ok(json!(names)));
+                        self.say(text_of(&done)).await?;
+                        self.tell(told).await?;
+                    }
+                }
+            }
+        }
+    }
+
+    /// Whether a call waits for the login that is under way. Those of one account stay in order, and so do those about channels.
+    fn must_wait(&self, call: &Call) -> bool {
+        let is_of_channels = |call: &Call| {
+            matches!(
+                call.request,
+                Ok(Request::Subscribe(_) | Request::Unsubscribe(_))
+            )
+        };
+        let depends =
+            |request: &Request| matches!(request, Request::Login(_)) || !self.may_ask(request);
+        !self.login.is_empty()
+            && (call.request.as_ref().is_ok_and(depends)
+                || is_of_channels(call) && self.held.iter().any(is_of_channels))
+    }
+
+    /// Whether the connection speaks for all accounts that a request is about.
+    fn may_ask(&self, request: &Request) -> bool {
+        match request {
+            Request::Order(signed, _) => self.accounts.contains(&signed.order.account),
+            Request::Cancel(account, _)
+            | Request::CancelAll(account, _)
+            | Request::Orders(account)
+            | Request::Fills(account, _)
+            | Request::Lines(account) => self.accounts.contains(account),
+            Request::Subscribe(channels) => channels.iter().all(|channel| match channel {
+                Channel::Fills(account) | Channel::Orders(account) => {
+                    self.accounts.contains(account)
+                }
+                _ => true,
+            }),
+            _ => true,
         }
     }
 
@@ -163,20 +207,11 @@ impl Connection {
             Ok(request) => request,
             Err(refusal) => return Ok(Begun::Done(Err(refusal))),
         };
-        let speaks_for = match &request {
-            Request::Order(signed, _) => Some(signed.order.account),
-            Request::Cancel(account, _)
-            | Request::CancelAll(account, _)
-            | Request::Orders(account)
-            | Request::Fills(account, _)
-            | Request::Lines(account) => Some(*account),
-            _ => None,
-        };
-        if speaks_for.is_some_and(|account| !self.accounts.contains(&account)) {
+        if !self.may_ask(&request) {
             return Ok(Begun::Done(Err(Refusal::NotLoggedIn)));
         }
         Ok(match request {
-            Request::Login(signed) => Begun::Done(self.log_in(&signed).await.map(|()| json!("ok"))),
+            Request::Login(signed) => Begun::Login(signed),
             Request::Subscribe(channels) => match self.subscribe(&channels) {
                 Ok(()) => {
                     // Each is told whole: once, however often it is named.
@@ -203,60 +238,11 @@ impl Connection {
     }
 
     fn subscribe(&mut self, channels: &[Channel]) -> Result<(), Refusal> {
-        let is_private = |channel: &Channel| match channel {
-            Channel::Fills(account) | Channel::Orders(account) => !self.accounts.contains(account),
-            _ => false,
-        };
-        if channels.iter().any(is_private) {
-            return Err(Refusal::NotLoggedIn);
-        }
         if self.channels.len() + channels.len() > CHANNELS_MAX {
             return Err(Refusal::Full("a connection follows at most 1,024 channels"));
         }
         self.channels
             .extend(channels.iter().map(|channel| (*channel, None)));
-        Ok(())
-    }
-
-    /// Proves that the client has an account's key, and that the account can trade here.
-    async fn log_in(&mut self, signed: &SignedOrder) -> Result<(), Refusal> {
-        let order = &signed.order;
-        let account = order.account;
-        let is_for_this = (order.chain, order.shard) == (self.house.chain, self.house.shard)
-            && (order.venue, order.lots, order.nonce) == (self.house.venue, 0, self.challenge);
-        if !is_for_this {
-            return Err(Refusal::BadLogin);
-        }
-        let house = &self.house;
-        let watch = || match house.watched.add(account) {
-            true => Ok(()),
-            false => Err(Refusal::Full(
-                "the venue has as many clients as it can serve",
-            )),
-        };
-        watch()?;
-        house.watched.wanted.notify_one();
-        let end = Instant::now() + LOGIN;
-        let owner = loop {
-            let (reply, answer) = oneshot::channel();
-            let sent = house.desk.send(Input::Owner(account, reply)).await;
-            let owner = answer.await.map_err(|_| Refusal::NotReady)?;
-            sent.map_err(|_| Refusal::NotReady)?;
-            // Another connection's login may have given it up meanwhile.
-            watch()?;
-            match owner {
-                Ok(key) => break key,
-                Err(_) if Instant::now() < end => sleep(LOOK).await,
-                Err(refusal) => {
-                    let _ = house.desk.send(Input::Unwatch(account)).await;
-                    return Err(refusal);
-                }
-            }
-        };
-        let (tag, id) = (DomainTag::OrderSignature, order.id());
-        let verified = identity::verify(&owner, tag, &id.0, &signed.signature);
-        verified.map_err(|_| Refusal::BadLogin)?;
-        self.accounts.insert(account);
         Ok(())
     }
 
@@ -305,6 +291,20 @@ impl Connection {
     }
 }
 
+/// The call in what a client has sent, if there is one.
+fn call_of(message: Result<Message, Error>) -> Result<Option<Call>, End> {
+    match message {
+        Ok(Message::Text(text)) => Ok(Some(Call::read(&text))),
+        Ok(Message::Binary(_)) => Ok(Some(Call {
+            id: Value::Null,
+            request: Err(Refusal::Malformed("requests are frames of text")),
+        })),
+        Err(Error::Capacity(_)) => Err(End::TooLong),
+        Ok(Message::Close(_)) | Err(_) => Err(End::Left),
+        Ok(_) => Ok(None),
+    }
+}
+
 /// A number that no other connection is likely to get.
 fn challenge() -> u64 {
     let random = random::bytes();
@@ -316,6 +316,7 @@ fn challenge() -> u64 {
 enum Begun {
     Done(Answered),
     Asked(Reply),
+    Login(Box<SignedOrder>),
     Following(Vec<Told>),
 }
 
@@ -340,3 +341,6 @@ fn wanted(channels: &BTreeMap<Channel, Option<u64>>, news: &[Told]) -> Vec<Told>
     });
     new.cloned().collect()
 }
+
+#[cfg(test)]
+mod tests;

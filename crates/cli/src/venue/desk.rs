@@ -14,6 +14,7 @@ use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 use tracing::{info, warn};
 
+use super::unheard::Unheard;
 use super::watched::Watched;
 
 /// Most that is carried out before it is made durable.
@@ -67,7 +68,7 @@ impl Desk {
     /// Works until nobody is left who might ask.
     pub(super) fn work(mut self, mut inputs: mpsc::Receiver<Input>) -> Result<(), JournalError> {
         let mut group = Vec::with_capacity(GROUP);
-        let (mut tickers, mut unheard) = (SortedMap::new(), 0);
+        let (mut tickers, mut unheard) = (SortedMap::new(), Unheard::default());
         while inputs.blocking_recv_many(&mut group, GROUP) > 0 {
             let now_ms = unix_millis();
             let (mut waiting, mut has_seen) = (Waiting::default(), false);
@@ -112,13 +113,14 @@ impl Desk {
             }
             self.journal.renew(self.venue.state())?;
             self.flush(&inputs)?;
-            let batches = self.venue.unheard();
-            if std::mem::replace(&mut unheard, batches) < batches {
-                warn!(
+            match unheard.see(self.venue.unheard(), now_ms) {
+                Some(0) => info!("the receipts of all batches are found"),
+                Some(batches) => warn!(
                     batches,
                     "the numbers of batches are used up, and the endpoint in use shows no receipts: their trades stay `matched`. It has \
                      forgotten them, or another process has signed batches for this account"
-                );
+                ),
+                None => {}
             }
         }
         Ok(())

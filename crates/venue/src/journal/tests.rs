@@ -218,3 +218,29 @@ fn numbers_ascend_though_a_journal_or_its_end_was_lost() {
         assert!(next.0 > lost.0 && next.1 > lost.1, "{lost:?}, {next:?}");
     }
 }
+
+#[test]
+fn who_has_a_report_of_a_lost_journal_is_told_that_later_ones_are_forgotten() {
+    let mut desk = Desk::open(MemoryDisk::new());
+    desk.journal.start(&mut desk.state, 5).unwrap();
+    desk.trade(1);
+    desk.journal.start(&mut desk.state, 9).unwrap();
+    let bytes = desk.state.to_bytes();
+    let replayed = Desk::open(desk.disk.clone()).state;
+    let forgotten = Err(crate::Refusal::Forgotten { after: 5_000 });
+    for state in [&desk.state, &replayed, &State::from_bytes(&bytes).unwrap()] {
+        // One that has traded since, and one that has not.
+        for account in [AccountId([1; 32]), AccountId([9; 32])] {
+            let asked = [0, 4_999, 5_000, 5_001].map(|it| state.require_remembered(&account, it));
+            assert_eq!(asked, [Ok(()), forgotten, Ok(()), Ok(())]);
+        }
+    }
+    let third = State::from_bytes(&[&[3, 0], &bytes[10..]].concat());
+    assert_eq!(
+        third.unwrap(),
+        State {
+            began: 0,
+            ..desk.state
+        }
+    );
+}

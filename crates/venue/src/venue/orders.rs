@@ -51,7 +51,7 @@ impl Venue {
         now_ms: u64,
     ) -> Result<Placed, Refusal> {
         let id = signed.order.id();
-        self.check(&id, signed, now_ms)?;
+        self.check(&id, signed, manner, now_ms)?;
         let order = &signed.order;
         if manner == Manner::PostOnly {
             self.close_unfillable(order);
@@ -105,7 +105,13 @@ impl Venue {
     }
 
     /// Everything about an order that does not depend on whom it meets.
-    fn check(&mut self, id: &Hash32, signed: &SignedOrder, now_ms: u64) -> Result<(), Refusal> {
+    fn check(
+        &mut self,
+        id: &Hash32,
+        signed: &SignedOrder,
+        manner: Manner,
+        now_ms: u64,
+    ) -> Result<(), Refusal> {
         let order = &signed.order;
         let known = self.copy.as_mut().ok_or(Refusal::NotReady)?;
         if order.chain != self.facts.chain {
@@ -117,13 +123,15 @@ impl Venue {
         if order.venue != self.account {
             return Err(RejectCode::KeyScope.into());
         }
+        // Whoever has filled the book can still hedge.
+        let may_rest = manner != Manner::Immediate;
         let client = self.state.clients.get(&order.account);
         if let Some(client) = client {
             if order.nonce <= client.nonce {
                 let last = client.nonce;
                 return Err(Refusal::Nonce { last });
             }
-            if client.orders.len() >= ORDERS_OF_ACCOUNT_MAX {
+            if may_rest && client.orders.len() >= ORDERS_OF_ACCOUNT_MAX {
                 return Err(Refusal::Full("the account has 1,024 orders here"));
             }
         } else if self.state.clients.len() >= ACCOUNTS_MAX {
@@ -131,7 +139,7 @@ impl Venue {
                 "the venue has as many clients as it can serve",
             ));
         }
-        if self.state.orders.len() >= ORDERS_MAX {
+        if may_rest && self.state.orders.len() >= ORDERS_MAX {
             return Err(Refusal::Full("the venue has as many orders as it can keep"));
         }
         let market = known.market();

@@ -2,6 +2,7 @@
 
 use quorate_settlement::{Expiry, Order};
 use quorate_types::RejectCode;
+use quorate_venue::limits::ORDERS_OF_ACCOUNT_MAX;
 use quorate_venue::{Manner, Refusal, Why};
 
 use super::world::{ADA, BOB, DOLLAR, World};
@@ -150,4 +151,18 @@ fn a_client_on_a_feed_that_is_out_blocks_no_other_book() {
     let placed = world.place(BOB, 1, 2_000, Manner::Limit).unwrap();
     assert_eq!((placed.filled, placed.resting), (0, 1));
     assert_eq!(world.effects().closed[0].account, world.id(ADA));
+}
+
+#[test]
+fn who_has_filled_the_book_can_still_take() {
+    let mut world = World::new();
+    for _ in 0..ORDERS_OF_ACCOUNT_MAX {
+        world.place(ADA, 1, 1_990, Manner::Limit).unwrap();
+    }
+    world.place(BOB, -1, 2_001, Manner::Limit).unwrap();
+    let refused = world.place(ADA, 2, 2_001, Manner::Limit);
+    assert!(matches!(refused, Err(Refusal::Full(_))), "{refused:?}");
+    let placed = world.place(ADA, 2, 2_001, Manner::Immediate).unwrap();
+    assert_eq!((placed.filled, placed.resting), (1, 0));
+    assert_eq!(world.venue.state().open_orders(), ORDERS_OF_ACCOUNT_MAX);
 }
