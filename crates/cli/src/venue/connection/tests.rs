@@ -6,6 +6,7 @@ use quorate_types::{ChainId, DomainTag, InstrumentId, RejectCode, ShardId};
 use quorate_venue::message::Note;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
+use tokio::time::timeout_at;
 use tokio_tungstenite::client_async;
 
 use super::*;
@@ -108,8 +109,9 @@ impl Client {
     }
 
     async fn next(&mut self) -> Message {
+        let end = Instant::now() + 2 * PATIENCE;
         loop {
-            let message = timeout(2 * PATIENCE, self.socket.next()).await.unwrap();
+            let message = timeout_at(end, self.socket.next()).await.unwrap();
             match message.unwrap().unwrap() {
                 Message::Ping(_) => {}
                 message => return message,
