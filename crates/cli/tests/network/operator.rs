@@ -14,9 +14,10 @@ use crate::systemd::Systemd;
 async fn operators_come_by_a_socket_and_systemd_is_told() {
     let mut committee = Committee::lay_out();
     let mut config = Config::read(&committee.config(0)).unwrap();
-    config.listen.admin = ListenAddress::Unix("admin.sock".into());
+    // In the directory that the validator locks.
+    config.listen.admin = ListenAddress::Unix("data/admin.sock".into());
     std::fs::write(committee.config(0), config.to_toml()).unwrap();
-    let socket = committee.path("validator-0/admin.sock");
+    let socket = committee.path("validator-0/data/admin.sock");
     let url = format!("unix:{}", socket.display());
     let status = || finished(&["status", "--ready", "--admin", &url]);
 

@@ -1,21 +1,25 @@
 //! Where clients come in: a port, or a socket in the file system.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File, Permissions, TryLockError};
 use std::io::{self, ErrorKind};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Once};
+use std::time::Duration;
 
 use nix::unistd::{AccessFlags, access};
 use quorate_files::address::ListenAddress;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixSocket, UnixStream};
+use tokio::time::{Instant, sleep};
 use tokio_util::either::Either;
 
 use super::accept::Accept;
 
 /// Connections that the system keeps until they are accepted.
 const BACKLOG: u32 = 1_024;
+/// How long another process may take to make a socket in the same folder.
+const TURN: Duration = Duration::from_millis(250);
 
 /// A listener for clients.
 #[derive(Debug)]
@@ -128,9 +132,12 @@ fn folder_of(path: &Path) -> &Path {
 
 /// Listens on a socket that its owner alone may use. One that a dead process has left is taken over, and one in use is not.
 async fn bind_socket(path: &Path) -> io::Result<UnixListener> {
-    // Of two processes that start at one time, the second finds what the first has made.
-    let turn = File::open(folder_of(path))?;
-    turn.lock()?;
+    // Of two processes that start at one time, the second finds what the first has made. The lock of a data directory is never given
+    // back, and keeps a second one out by itself.
+    let (turn, end) = (File::open(folder_of(path))?, Instant::now() + TURN);
+    while matches!(turn.try_lock(), Err(TryLockError::WouldBlock)) && Instant::now() < end {
+        sleep(TURN / 50).await;
+    }
     match UnixStream::connect(path).await {
         Err(error) if error.kind() == ErrorKind::NotFound => require_no_other(path)?,
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
