@@ -80,13 +80,12 @@ pub fn lacks(config: &Config) -> bool {
     sitting(config).is_some_and(|wanted| opens(found) != Some(wanted))
 }
 
-/// Whether there is no share at all: none was ever made, or it is erased. One that cannot be looked at is not missing.
+/// Whether there is no share at all: none was ever made, or it is erased.
 #[must_use]
 #[inline]
 pub fn is_missing(config: &Config) -> bool {
     let path = &config.share_keystore;
-    path.try_exists().is_ok_and(|exists| !exists)
-        || Keystore::read(path).is_ok_and(|keystore| keystore.is_erased(path))
+    !path.exists() || Keystore::read(path).is_ok_and(|keystore| keystore.is_erased(path))
 }
 
 /// Whether there is no share because a later committee does without this validator.

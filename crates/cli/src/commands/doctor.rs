@@ -68,7 +68,7 @@ pub(crate) async fn run(args: DoctorArgs, json: bool) -> Result<(), Failure> {
 
 async fn look(mut config: Config) -> Report {
     // All else would take what it cannot read for lost.
-    if let Err(error) = access::store_and_keys(&config.data_dir) {
+    if let Err(error) = access::data(&config.data_dir) {
         return Report::of(vec![Finding::fail("data", error.to_string())]);
     }
     let shares = [
@@ -80,6 +80,9 @@ async fn look(mut config: Config) -> Report {
     if let Some((share, _)) = share::find(&config) {
         not_gone.extend(files::still_opens(&config.share_keystore));
         config.share_keystore = share;
+    }
+    if let Err(error) = access::place(&config.share_keystore) {
+        return Report::of(vec![Finding::fail("share", error.to_string())]);
     }
     let mut found = Vec::new();
     let known = files::look(&config, &mut found);

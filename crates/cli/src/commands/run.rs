@@ -37,8 +37,9 @@ pub(crate) async fn run(args: RunArgs) -> Result<(), Failure> {
     let mut stop = Stop::watch(args.exit_with_parent)?;
     let mut supervisor = Supervisor::find();
     let _lock = IdentityLock::to_run(&written.identity_keystore)?;
-    access::store_and_keys(&written.data_dir).or_fail(Kind::Start)?;
+    access::data(&written.data_dir).or_fail(Kind::Start)?;
     let mut config = share::locate(written.clone());
+    access::place(&config.share_keystore).or_fail(Kind::File)?;
     let identity = Secrets::open_newcomer(&config).or_fail(Kind::File)?;
     let mut secrets = with_shares(identity, &config, args.stand_by || args.lost_disk)?;
     let mut directory = DirectoryLock::take(&config.data_dir).or_fail(Kind::Start)?;

@@ -23,60 +23,73 @@ fn run(desk: &Desk, arguments: &[&str]) -> Ran {
     desk.finish(command.env_clear())
 }
 
-/// Every way to the data directory ends with this reason, and none with advice for a loss.
+/// A start ends with this code and reason, the doctor has the same, and neither advises what is for a loss.
 #[track_caller]
-fn all_say(desk: &Desk, reason: &str, is_of_store: bool) {
+fn is_refused(desk: &Desk, code: i32, reason: &str) {
     let start = run(desk, &["run", "--stand-by"]);
-    start.fails(9, &[reason]);
+    start.fails(code, &[reason]);
     let doctor = run(desk, &["doctor"]);
     assert_eq!(doctor.code, Some(20));
     assert!(doctor.out.contains(reason), "{}", doctor.out);
     let said = start.err + &doctor.out;
     assert!(!said.contains("--lost-disk"), "{said}");
-    if is_of_store {
-        run(desk, &["db", "verify"]).fails(3, &[reason]);
-        run(desk, &["db", "import", "chain.export"]).fails(3, &[reason]);
-    }
+}
+
+#[track_caller]
+fn store_is_refused(desk: &Desk, reason: &str) {
+    is_refused(desk, 9, reason);
+    run(desk, &["db", "verify"]).fails(3, &[reason]);
+    run(desk, &["db", "import", "chain.export"]).fails(3, &[reason]);
 }
 
 #[test]
 fn what_is_closed_is_named() {
     let desk = laid_out::chain();
-    let path = |name| desk.path(&format!("net/validator-0/{name}"));
-    let set = |name, mode| fs::set_permissions(path(name), Permissions::from_mode(mode)).unwrap();
-    for name in ["data/log", "data/keys"] {
+    let path = |name: &str| desk.path(&format!("net/validator-0/{name}"));
+    let set =
+        |name: &str, mode| fs::set_permissions(path(name), Permissions::from_mode(mode)).unwrap();
+    let while_closed = |name: &str, look: &dyn Fn(&str)| {
+        if !path(name).exists() {
+            fs::write(path(name), "").unwrap();
+        }
+        set(name, 0);
+        look(&format!(
+            "{name} belongs to user {}, has mode 0000",
+            geteuid()
+        ));
+        set(name, 0o700);
+    };
+    for name in ["data/log/lost+found", "data/keys"] {
         fs::create_dir_all(path(name)).unwrap();
     }
-    for name in ["data/store-id", "data/keys/share-1.json"] {
-        fs::write(path(name), "").unwrap();
+    // That is in nobody's way.
+    set("data/log/lost+found", 0);
+    for name in ["data", "data/log", "data/log/0.wal", "data/store-id"] {
+        while_closed(name, &|reason| store_is_refused(&desk, reason));
     }
-    for name in [
-        "data",
-        "data/log",
-        "data/store-id",
-        "data/keys/share-1.json",
+    for (name, code) in [
+        ("data/keys/share.json", 9),
+        ("data/evidence.jsonl", 9),
+        ("key", 3),
+        ("key/share.json", 3),
     ] {
-        set(name, 0);
-        let reason = format!("{name} belongs to user {}, has mode 0000", geteuid());
-        all_say(&desk, &reason, !name.contains("keys"));
-        set(name, 0o700);
+        while_closed(name, &|reason| is_refused(&desk, code, reason));
     }
-    set("key", 0);
-    let start = run(&desk, &["run", "--stand-by"]);
-    set("key", 0o700);
-    start.fails(3, &["key/share.json: Permission denied"]);
-    assert!(!start.err.contains("--lost-disk"), "{}", start.err);
+    set("data/log/lost+found", 0o700);
 }
 
 #[test]
 fn what_is_no_directory_is_named() {
     let desk = laid_out::chain();
-    let data = desk.path("net/validator-0/data");
+    let [data, key] = ["data", "key"].map(|name| desk.path("net/validator-0").join(name));
+    fs::remove_dir_all(&key).unwrap();
+    symlink("volume/key", &key).unwrap();
+    is_refused(&desk, 3, "key is a link to volume/key, which is not");
     symlink("volume/data", &data).unwrap();
-    all_say(&desk, "data is a link to volume/data, which is not", true);
+    store_is_refused(&desk, "data is a link to volume/data, which is not");
     fs::remove_file(&data).unwrap();
     fs::write(&data, "").unwrap();
-    all_say(&desk, "data is no directory", true);
+    store_is_refused(&desk, "data is no directory");
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use super::evidence::EVIDENCE_FILE;
 use super::store::{IDENTITY_FILE, LOG_DIRECTORY, TABLES_FILE};
 use crate::kept;
 
@@ -54,30 +55,49 @@ pub enum AccessError {
 /// [`AccessError`]: the first thing that cannot.
 #[inline]
 pub fn store(directory: &Path) -> Result<(), AccessError> {
-    // From the root down: the first obstacle hides all below it.
-    let places: Vec<&Path> = directory.ancestors().collect();
-    for place in places.into_iter().rev() {
-        if place.exists() && !place.is_dir() {
-            return Err(AccessError::NoDirectory(place.to_owned()));
-        }
-        require(place, fs::metadata(place.join(".")))?;
+    if let Some(file) = directory.ancestors().find(|place| place.is_file()) {
+        return Err(AccessError::NoDirectory(file.to_owned()));
     }
-    let parts = [IDENTITY_FILE, TABLES_FILE, LOG_DIRECTORY].map(|name| directory.join(name));
-    readable(directory)?;
-    parts.iter().try_for_each(|path| readable(path))
+    place(directory)?;
+    let log = directory.join(LOG_DIRECTORY);
+    readable(&directory.join(IDENTITY_FILE))?;
+    readable(&directory.join(TABLES_FILE))?;
+    readable(&log)?;
+    // What else lies there is not read.
+    let mut segments = files_in(&log).filter(|path| path.extension().is_some_and(|it| it == "wal"));
+    segments.try_for_each(|path| readable(&path))
 }
 
-/// The same of the store, and of the keys that the validator has made for itself.
+/// The same of the store, and of what else a start needs there: the evidence, and the keys that the validator has made for itself.
 ///
 /// # Errors
 /// [`AccessError`]: the first thing that cannot.
 #[inline]
-pub fn store_and_keys(directory: &Path) -> Result<(), AccessError> {
+pub fn data(directory: &Path) -> Result<(), AccessError> {
     store(directory)?;
     let keys = directory.join(kept::DIRECTORY);
+    readable(&directory.join(EVIDENCE_FILE))?;
     readable(&keys)?;
-    let mut files = fs::read_dir(keys).into_iter().flatten().flatten();
-    files.try_for_each(|file| readable(&file.path()))
+    files_in(&keys).try_for_each(|path| readable(&path))
+}
+
+/// The same of one file or directory, and of the way to it.
+///
+/// # Errors
+/// [`AccessError`]: the obstacle that is nearest to the root, for it hides all below it.
+#[inline]
+pub fn place(path: &Path) -> Result<(), AccessError> {
+    let folders: Vec<&Path> = path.ancestors().skip(1).collect();
+    for folder in folders.into_iter().rev() {
+        require(folder, fs::metadata(folder.join(".")))?;
+    }
+    readable(path)
+}
+
+#[inline]
+fn files_in(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path())
 }
 
 #[inline]
