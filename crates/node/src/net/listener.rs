@@ -19,7 +19,7 @@ use super::accept::Accept;
 /// Connections that the system keeps until they are accepted.
 const BACKLOG: u32 = 1_024;
 /// How long another process may take to make a socket in the same folder.
-const TURN: Duration = Duration::from_millis(250);
+const MAKING: Duration = Duration::from_millis(250);
 
 /// A listener for clients.
 #[derive(Debug)]
@@ -134,9 +134,9 @@ fn folder_of(path: &Path) -> &Path {
 async fn bind_socket(path: &Path) -> io::Result<UnixListener> {
     // Of two processes that start at one time, the second finds what the first has made. The lock of a data directory is never given
     // back, and keeps a second one out by itself.
-    let (turn, end) = (File::open(folder_of(path))?, Instant::now() + TURN);
-    while matches!(turn.try_lock(), Err(TryLockError::WouldBlock)) && Instant::now() < end {
-        sleep(TURN / 50).await;
+    let (folder, end) = (File::open(folder_of(path))?, Instant::now() + MAKING);
+    while matches!(folder.try_lock(), Err(TryLockError::WouldBlock)) && Instant::now() < end {
+        sleep(MAKING / 50).await;
     }
     match UnixStream::connect(path).await {
         Err(error) if error.kind() == ErrorKind::NotFound => require_no_other(path)?,

@@ -10,8 +10,7 @@ use quorate_console::failure::Failure;
 use quorate_console::output::{self, listed};
 use quorate_console::trust::Trust;
 use quorate_rpc::beacon::v1::GetBeaconRequest;
-use quorate_sync::Term;
-use quorate_types::{Hash32, Height, IdentityKey, RulesNumber, ShardId, Sitting};
+use quorate_types::{Committee, Hash32, Height, IdentityKey, RulesNumber, ShardId, Sitting};
 use serde::Serialize;
 use tonic::Code;
 
@@ -158,45 +157,31 @@ pub(super) async fn status(args: &TrustArgs, endpoint: &str, json: bool) -> Resu
     let lagging = members.iter().zip(0..).filter(|(known, _)| lags(known));
     let lagging: Vec<u16> = lagging.map(|(_, member)| member).collect();
     let programs: Vec<Option<u16>> = members.iter().map(|known| Some((*known)?.0)).collect();
-    let shown = match &term {
+    let committee = term.map(|term| term.committee);
+    let committee = committee.as_ref();
+    let epoch = match committee {
+        Some(committee) => committee.epoch(),
         // The newest certificate says so, if it is one of this chain.
-        None => Status {
-            epoch: {
-                let newest = client.certificate(None).await?;
-                trust.verify(Some(&newest))?.header().epoch.0
-            },
-            after_height: 0,
-            quorum: None,
-            members: Vec::new(),
-            next,
-            rules: number.0,
-            programs,
-            lagging,
-            convicted,
-            change,
-            shards,
-            record,
-            trusted: trust.source.clone(),
-        },
-        Some(Term { committee, .. }) => Status {
-            epoch: committee.epoch().0,
-            after_height: committee.start().height.0,
-            quorum: Some(committee.quorum()),
-            members: committee
-                .members()
-                .iter()
-                .map(|member| member.identity.to_hex())
-                .collect(),
-            next,
-            rules: number.0,
-            programs,
-            lagging,
-            convicted,
-            change,
-            shards,
-            record,
-            trusted: trust.source.clone(),
-        },
+        None => {
+            let newest = client.certificate(None).await?;
+            trust.verify(Some(&newest))?.header().epoch
+        }
+    };
+    let members = committee.into_iter().flat_map(Committee::members);
+    let shown = Status {
+        epoch: epoch.0,
+        after_height: committee.map_or(0, |committee| committee.start().height.0),
+        quorum: committee.map(Committee::quorum),
+        members: members.map(|member| member.identity.to_hex()).collect(),
+        next,
+        rules: number.0,
+        programs,
+        lagging,
+        convicted,
+        change,
+        shards,
+        record,
+        trusted: trust.source.clone(),
     };
     output::print(json, &shown, |shown| {
         let mut text = output::list([
