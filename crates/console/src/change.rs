@@ -253,7 +253,7 @@ pub fn waits(progress: &Progress) -> Option<(String, Vec<IdentityKey>)> {
         enrolled.any(|it| it.seat.identity == **identity && !it.spent)
     };
     let missing = seats.iter().filter(|seat| !enrolled(seat)).copied();
-    let story = "not all have enrolled: start them. Only one that has in an earlier term is done without, after 2,000 heights";
+    let story = "not all have enrolled: start them. Whoever has in an earlier term is waited for 2,000 heights, anybody else for ever";
     Some((story.into(), missing.collect()))
 }
 

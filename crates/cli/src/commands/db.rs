@@ -88,7 +88,7 @@ impl Place {
         {
             let directory = self.config.data_dir.display();
             tell!(
-                "warning: this writes as root, and the validator is user {owner}'s: `chown -R {owner}` {directory} before it starts"
+                "warning: this writes as root, and the validator is user {owner}'s: before it starts, give {directory} back with `chown -R {owner}`"
             );
         }
     }

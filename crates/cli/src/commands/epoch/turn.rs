@@ -52,7 +52,7 @@ pub(super) async fn turn(args: &TurnArgs, endpoint: &str, json: bool) -> Result<
         Ordering::Less => failure
             .context(format!("epoch {sits} sits"))
             .advise(format!(
-                "Members must sign again, with --epoch {}",
+                "Unless this validator is behind, members must sign again, with --epoch {}",
                 sits.0 + 1
             )),
         Ordering::Equal => failure,
