@@ -160,6 +160,18 @@ pub enum KeystoreError {
         /// Its sealing file.
         sealing: PathBuf,
     },
+    /// The sealing key may be on a volume that is not mounted: it neither opens anything, nor is it destroyed.
+    #[error(
+        "{} is a link to {}, which is not there: is its volume mounted? If that sealing key is gone for good, remove the link",
+        sealing.display(),
+        target.display()
+    )]
+    SealingOutOfReach {
+        /// The link.
+        sealing: PathBuf,
+        /// What it says.
+        target: PathBuf,
+    },
     /// The sealing file is that of another key store, or damaged.
     #[error("{} is no sealing key of {}: it belongs to another key store, or was damaged", sealing.display(), path.display())]
     ForeignSealing {

@@ -46,6 +46,7 @@ impl SealingKey {
         let bytes = match read_secret_file(&sealing, FILE_BYTES as u64) {
             Ok(bytes) => bytes,
             Err(KeystoreError::Read { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
+                require_in_reach(&sealing)?;
                 return Err(erased());
             }
             Err(error) => return Err(error),
@@ -156,7 +157,8 @@ fn seal(
 /// What this does not reach is said in the [module's documentation](super).
 ///
 /// # Errors
-/// [`KeystoreError::NotErasable`], [`KeystoreError::Link`], [`KeystoreError::ForeignSealing`]; else whatever the disk reports: the secret may then still exist.
+/// [`KeystoreError::NotErasable`], [`KeystoreError::Link`], [`KeystoreError::ForeignSealing`], [`KeystoreError::SealingOutOfReach`]; else
+/// whatever the disk reports: the secret may then still exist.
 pub fn erase(path: &Path) -> Result<bool, KeystoreError> {
     let keystore = Keystore::inspect(path)?;
     if !keystore.is_erasable() {
@@ -265,6 +267,7 @@ fn named(path: &Path, keystore: &Keystore) -> Result<Option<PathBuf>, KeystoreEr
     };
     let sealing = path.with_file_name(name);
     if !sealing.exists() {
+        require_in_reach(&sealing)?;
         return Ok(None);
     }
     // One that is blank or damaged is known by its name.
@@ -279,6 +282,17 @@ fn named(path: &Path, keystore: &Keystore) -> Result<Option<PathBuf>, KeystoreEr
         return Err(KeystoreError::ForeignSealing { path, sealing });
     }
     Ok(Some(sealing))
+}
+
+/// Refuses a sealing file that was not found because it is a link to nowhere.
+fn require_in_reach(sealing: &Path) -> Result<(), KeystoreError> {
+    match fs::read_link(sealing) {
+        Ok(target) => Err(KeystoreError::SealingOutOfReach {
+            sealing: sealing.to_owned(),
+            target,
+        }),
+        Err(_) => Ok(()),
+    }
 }
 
 /// Whether [`seal`] may have given this name to a sealing file of the key store `path`.

@@ -313,7 +313,7 @@ fn key_stores_of_other_programs_are_read_or_refused_by_name() {
 /// Erasable key stores.
 mod erasable {
     use quorate_crypto::pvss::EncryptionSecret;
-    use quorate_files::keystore::{SEALING_SUFFIX, erase, rotate};
+    use quorate_files::keystore::{SEALING_SUFFIX, erase, is_erased, rotate};
 
     use super::*;
 
@@ -517,6 +517,27 @@ mod erasable {
         assert!(erase(&path).unwrap());
         assert!(!erase(&link).unwrap());
         assert_eq!(world.sealing(), [] as [PathBuf; 0]);
+    }
+
+    #[test]
+    fn a_sealing_key_on_a_volume_that_is_not_mounted_is_not_erased() {
+        let mut world = World::new();
+        let (_, path) = world.encryption();
+        let sealing = world.sealing().pop().unwrap();
+        let volume = tempfile::tempdir().unwrap();
+        let (mounted, away) = (volume.path().join("key"), volume.path().join("away"));
+        std::fs::rename(&sealing, &away).unwrap();
+        std::os::unix::fs::symlink(&mounted, &sealing).unwrap();
+        for refused in [error(&path), erase(&path).unwrap_err()] {
+            assert!(matches!(refused, KeystoreError::SealingOutOfReach { .. }));
+        }
+        assert!(!is_erased(&path));
+
+        std::fs::rename(&away, &mounted).unwrap();
+        open(&path, &passphrase()).unwrap();
+        assert!(erase(&path).unwrap() && is_erased(&path));
+        let left = std::fs::read(&mounted).unwrap();
+        assert!(left.iter().all(|byte| *byte == 0));
     }
 
     #[test]
