@@ -55,7 +55,7 @@ pub(crate) struct Peer {
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
 enum PeerError {
-    #[error("{}", .0.message())]
+    #[error("{}", quorate_rpc::cause_of(.0))]
     Status(#[from] Box<Status>),
     #[error("it runs another ceremony: {0}")]
     OtherCeremony(CeremonyId),

@@ -155,7 +155,7 @@ pub fn listed(members: &[u16]) -> String {
     members.join(", ")
 }
 
-/// An error as short as a table needs it: the innermost message if it is a chain of them, as gRPC's errors are shown.
+/// An error as short as a table needs it: the innermost message if it is a chain of them, as validators of 0.1.0 tell it.
 pub fn short_cause(error: &str) -> String {
     let innermost = error
         .rsplit_once("message: \"")

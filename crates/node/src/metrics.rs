@@ -39,7 +39,7 @@ const PEER_REFUSALS: &[&str] = &[
     "unasked_block",
 ];
 /// Why a client can be turned away, besides what is wrong with its transaction.
-const SUBMISSION_REFUSALS: &[&str] = &["NotReady", "PoolFull", "Stopped"];
+const SUBMISSION_REFUSALS: &[&str] = &["NotReady", "PoolFull", "Replaced", "Stopped"];
 /// Longest version of a peer's program that is shown.
 const VERSION_MAX: usize = 40;
 

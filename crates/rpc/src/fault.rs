@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -258,6 +259,13 @@ impl Fault {
     pub fn not_ready(retry: Duration) -> Self {
         let message = "the node cannot answer yet";
         Self::new(Code::Unavailable, ErrorReason::NotReady, message).retry_after(retry)
+    }
+
+    /// The validator's committee is not the one that goes on in its shard.
+    #[must_use]
+    pub fn replaced() -> Self {
+        let message = "this validator's committee was replaced after a loss, and what it certifies is void: ask one that sits now";
+        Self::new(Code::Unavailable, ErrorReason::Replaced, message)
     }
 
     /// The validator has no seat, or no share for it. `story` tells people how it stands.
@@ -549,6 +557,26 @@ pub fn reason_of(status: &Status) -> Option<ErrorReason> {
     ErrorReason::from_str_name(&format!("{REASON_PREFIX}{}", info.reason))
 }
 
+/// Why a call has failed, in one line for people: the innermost cause, or what the other side says, with nothing in it that would
+/// move a terminal.
+#[must_use]
+pub fn cause_of(status: &Status) -> String {
+    let innermost = std::iter::successors(status.source(), |error| (*error).source()).last();
+    let cause = match (innermost, status.message()) {
+        (Some(error), _) => error.to_string(),
+        (None, "") => status.code().to_string(),
+        (None, message) => message.to_owned(),
+    };
+    let mut shown = String::new();
+    for letter in cause.chars() {
+        match letter {
+            '\'' | '"' => shown.push(letter),
+            _ => shown.extend(letter.escape_debug()),
+        }
+    }
+    shown
+}
+
 /// An entry of a status' `ErrorInfo.metadata`.
 #[must_use]
 pub fn metadata_of(status: &Status, key: &str) -> Option<String> {
@@ -593,6 +621,17 @@ mod tests {
         let lie = Status::with_details(sent.code(), "", details.encode_to_vec().into());
         assert_eq!(reason_of(&lie), Some(ErrorReason::PoolFull));
         assert_eq!((retry_after_of(&lie), metadata_of(&lie, "x")), (None, None));
+    }
+
+    #[test]
+    fn a_cause_is_one_line_for_people() {
+        let mut refused = Status::unavailable("tcp connect error");
+        let cause = std::io::Error::other("Connection refused");
+        refused.set_source(std::sync::Arc::new(cause));
+        assert_eq!(cause_of(&refused), "Connection refused");
+        let lie = Status::internal("it's \u{1b}[2J\nwell");
+        assert_eq!(cause_of(&lie), r"it's \u{1b}[2J\nwell");
+        assert_eq!(cause_of(&Status::internal("")), "Internal error");
     }
 
     #[test]
@@ -643,7 +682,7 @@ mod tests {
 
     #[test]
     fn reasons_round_trip_by_name() {
-        for number in 1..=34 {
+        for number in 1..=40 {
             let reason = ErrorReason::try_from(number).expect("numbers are consecutive");
             let status = Status::from(Fault::new(Code::Internal, reason, ""));
             assert_eq!(reason_of(&status), Some(reason));

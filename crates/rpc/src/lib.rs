@@ -24,7 +24,7 @@ mod server;
 
 pub use codec::BATCH_TRANSACTIONS_MAX;
 pub use convert::{ConvertError, fixed_bytes, reject_code_of};
-pub use fault::{DOMAIN, Fault, metadata_of, reason_of, rejection_of, retry_after_of};
+pub use fault::{DOMAIN, Fault, cause_of, metadata_of, reason_of, rejection_of, retry_after_of};
 pub use generated::quorate::{
     admin, beacon, common, crossing, ledger, peer, settlement, submit, types,
 };

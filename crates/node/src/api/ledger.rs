@@ -203,6 +203,9 @@ impl<V: LedgerView> LedgerService for LedgerApi<V> {
     ) -> Result<Response<GetLossesResponse>, Status> {
         let view = self.view.newest(StateKey::LOSSES).await;
         let view = view.map_err(Fault::from)?;
+        if self.view.is_replaced() {
+            return Err(Fault::replaced().into());
+        }
         let losses = view.value.map(|value| Losses::from_bytes(&value));
         let losses = losses.transpose().map_err(|error| internal(&error))?;
         let losses = losses.unwrap_or_default();

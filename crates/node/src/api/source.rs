@@ -252,6 +252,11 @@ pub trait LedgerView: Send + Sync + 'static {
         false
     }
 
+    /// Whether it knows that another committee goes on in its shard, of whose loss its own state does not tell.
+    fn is_replaced(&self) -> bool {
+        false
+    }
+
     /// Which committee sits, unless it is the first.
     fn term(&self) -> Option<Term> {
         None

@@ -197,6 +197,10 @@ impl LedgerView for Service {
         self.shared.is_catching_up()
     }
 
+    fn is_replaced(&self) -> bool {
+        self.shared.goes_on_in_vain()
+    }
+
     fn head(&self) -> watch::Receiver<Head> {
         self.shared.head.subscribe()
     }

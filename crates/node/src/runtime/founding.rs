@@ -12,7 +12,7 @@ use quorate_files::config::Config;
 use quorate_files::secrets::Secrets;
 use quorate_ledger::Snapshot;
 use quorate_ledger::duties::Case;
-use quorate_ledger::duties::epochs::vouched;
+use quorate_ledger::duties::epochs::{newest, vouched};
 use quorate_ledger::duties::record::{Ceremony, Enrolments, Made, piece};
 use quorate_sync::{Root, Term};
 use quorate_types::{
@@ -270,6 +270,20 @@ impl Shared {
         let (next, _) = self.archive.latest_snapshot().prove(&StateKey::SUCCESSOR);
         let next = next.and_then(|bytes| Committee::from_bytes(&bytes).ok());
         next.is_none_or(|next| next.hash() != key.committee)
+    }
+
+    /// Whether this committee has ordered such a record itself, which one that only lags never does. It cannot give way if the shard has
+    /// turned since the loss: no record tells any more where it went on.
+    #[inline]
+    pub(super) fn goes_on_in_vain(&self) -> bool {
+        if !self.may_be_lost() {
+            return false;
+        }
+        let state = self.archive.latest_snapshot();
+        // The commit that ends a term in the usual way keeps its record as the word for the next key.
+        newest(&state).is_some_and(|record| {
+            self.is_replaced(&record) && vouched(&state, record.key.key.epoch).is_none()
+        })
     }
 
     /// Ends the term for that committee, if the record names it and the shard's last height is here. Others join whoever can still get to

@@ -103,7 +103,7 @@ enum StreamError {
 fn told(status: &tonic::Status) -> String {
     match status.code() {
         tonic::Code::Unimplemented => "it answers, and takes no part: it stands by".to_owned(),
-        _ => status.to_string(),
+        _ => quorate_rpc::cause_of(status),
     }
 }
 

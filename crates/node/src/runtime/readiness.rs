@@ -21,6 +21,8 @@ const BLOCKS_A_HEIGHT: u64 = 10;
 /// What a validator waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wait {
+    /// Another committee goes on in the shard.
+    Replaced,
     Disk,
     /// Another process with its identity has its place at peers.
     Rival,
@@ -53,6 +55,9 @@ pub(crate) enum Wait {
 impl fmt::Display for Wait {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Replaced => f.write_str(
+                "a member of the committee that has replaced its own after a loss: what it certifies is void",
+            ),
             Self::Disk => f.write_str("room on the disk"),
             Self::Rival => f.write_str("another process with this identity to end"),
             Self::Peers { missing, absent } => write!(f, "{missing} of {absent} peers"),
@@ -210,6 +215,9 @@ impl Shared {
 
     /// What the validator waits for, unless it is ready: it takes part, it is in step, and heights are certified.
     pub(crate) fn waits(&self) -> Option<Wait> {
+        if self.goes_on_in_vain() {
+            return Some(Wait::Replaced);
+        }
         if self.room.is_short() {
             return Some(Wait::Disk);
         }

@@ -26,6 +26,11 @@ pub(super) const RETRY_POOL: Duration = Duration::from_millis(250);
 impl Submitter for Service {
     /// Only clients are told to come back later: what this validator itself has to say, and what it carries, waits for nobody.
     async fn submit(&self, mut transactions: Vec<Bytes>) -> Vec<Result<Accepted, SubmitError>> {
+        if self.shared.goes_on_in_vain() {
+            let refused = vec![Err(SubmitError::Replaced); transactions.len()];
+            self.shared.count_refused(&refused);
+            return refused;
+        }
         let (checked, busy) = self.shared.admit(&transactions);
         let beyond = transactions.split_off(checked.count());
         let mut results = Vec::new();
@@ -121,6 +126,7 @@ impl Shared {
                 SubmitError::Rejected(code) | SubmitError::Refused { code, .. } => code.name(),
                 SubmitError::PoolFull { .. } => "PoolFull",
                 SubmitError::NotReady => "NotReady",
+                SubmitError::Replaced => "Replaced",
                 SubmitError::Stopped => "Stopped",
             };
             self.metrics

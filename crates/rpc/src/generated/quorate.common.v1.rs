@@ -190,6 +190,9 @@ pub enum ErrorReason {
     /// OUT_OF_RANGE: the shard was lost, and what the subscriber was told above metadata `last_height` never happened. Undo that, and
     /// subscribe from the height after it.
     CursorVoid = 39,
+    /// UNAVAILABLE: the shard was lost and goes on with another committee than this validator's, whose certificates are void from some
+    /// height on. Ask a validator that sits now.
+    Replaced = 40,
 }
 impl ErrorReason {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -238,6 +241,7 @@ impl ErrorReason {
             Self::StandingBy => "ERROR_REASON_STANDING_BY",
             Self::Joining => "ERROR_REASON_JOINING",
             Self::CursorVoid => "ERROR_REASON_CURSOR_VOID",
+            Self::Replaced => "ERROR_REASON_REPLACED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -283,6 +287,7 @@ impl ErrorReason {
             "ERROR_REASON_STANDING_BY" => Some(Self::StandingBy),
             "ERROR_REASON_JOINING" => Some(Self::Joining),
             "ERROR_REASON_CURSOR_VOID" => Some(Self::CursorVoid),
+            "ERROR_REASON_REPLACED" => Some(Self::Replaced),
             _ => None,
         }
     }

@@ -33,6 +33,9 @@ pub enum SubmitError {
     /// The node is recovering.
     #[error("not ready")]
     NotReady,
+    /// Another committee goes on in the shard.
+    #[error("replaced")]
+    Replaced,
     /// The node goes down.
     #[error("shutting down")]
     Stopped,
@@ -45,6 +48,7 @@ impl From<SubmitError> for Fault {
             SubmitError::Refused { code, why } => Self::rejected_for(code, &why),
             SubmitError::PoolFull { retry } => Self::pool_full(retry),
             SubmitError::NotReady => Self::not_ready(RETRY_NOT_READY),
+            SubmitError::Replaced => Self::replaced(),
             SubmitError::Stopped => Self::shutting_down(),
         }
     }

@@ -163,6 +163,35 @@ async fn a_term_later_it_is_still_known_what_happened_and_what_did_not() {
     stop_all(seats).await;
 }
 
+/// The shard has turned since its loss: the beacon's record names another committee than that whose key was made on its log.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_committee_that_comes_back_too_late_to_give_way_serves_no_payer() {
+    let loss = Loss::new(290, RulesNumber::NEWEST).paced(Committee::calm);
+    let header = quorate_ledger::Ledger::genesis_header(&loss.shard.genesis).unwrap();
+    let beacon = Beacon::saying(Word {
+        committee: loss.word(&header, &loss.fresh).committee,
+        ..loss.word(&header, &loss.shard)
+    });
+    let mut seats = Vec::new();
+    for index in BEFORE {
+        let config = beacon.known_to(loss.shard.config(index));
+        seats.push(loss.shard.start_with(config, index).await);
+    }
+    // This one has it from the others' blocks alone.
+    seats.push(loss.shard.start(3).await);
+    let asked = &seats[3];
+    until("it says that it was replaced", || async {
+        asked.status().await.waits_for.contains("has replaced")
+    })
+    .await;
+    let paid = asked.submit(loss.shard.transfer(0)).await.unwrap_err();
+    let losses = asked.ledger.clone().get_losses(GetLossesRequest {}).await;
+    for refused in [paid, losses.unwrap_err()] {
+        assert_eq!(reason_of(&refused), Some(ErrorReason::Replaced));
+    }
+    stop_all(seats).await;
+}
+
 /// No member knows where the other shard is.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_beacon_is_enough_to_end_the_old_key_of_another_shard() {
