@@ -5,10 +5,11 @@ use std::ops::{Bound, Range};
 use quorate_settlement::Clock;
 use quorate_store::tables::{Batch, Table, Tables};
 use quorate_sync::Withdrawal;
-use quorate_types::{Decode, Encode, EntryKey, StateKey, TransactionId};
+use quorate_types::{Decode, Encode, EntryKey, Height, StateKey, TransactionId};
 
 use super::super::error::NodeError;
-use super::stored::{PLACE, STATE};
+use super::outcomes;
+use super::stored::{PLACE, RECEIPTS, STATE, decode_receipts};
 
 /// The key is the withdrawal's number (big-endian).
 pub(crate) const WITHDRAWALS: Table = Table("withdrawals");
@@ -16,6 +17,8 @@ pub(crate) const WITHDRAWALS: Table = Table("withdrawals");
 const NUMBERS: Table = Table("withdrawal_numbers");
 /// Key in [`PLACE`] of a number below which no withdrawal is missing.
 const WHOLE_BELOW: &[u8] = b"withdrawals_whole";
+/// How many heights' receipts are read at once.
+const HEIGHTS_AT_ONCE: usize = 16;
 
 pub(crate) fn put(batch: &mut Batch, withdrawals: &[Withdrawal]) {
     for withdrawal in withdrawals {
@@ -47,6 +50,28 @@ pub(crate) fn some(
     let keys = (Bound::Included(&from[..]), Bound::Excluded(&below[..]));
     let rows = tables.range(WITHDRAWALS, keys, limit)?;
     rows.iter().map(|(_, stored)| decode(stored)).collect()
+}
+
+/// Those among the stored receipts of a few heights from one on, and the next height. None after the last, or if no receipts of 0.1.0
+/// are left, which alone keeps none apart.
+pub(crate) fn among_receipts(
+    tables: &Tables,
+    from: Height,
+) -> Result<Option<(Vec<Withdrawal>, Height)>, NodeError> {
+    if !outcomes::has_single(tables)? {
+        return Ok(None);
+    }
+    let from = from.0.to_be_bytes();
+    let keys = (Bound::Included(&from[..]), Bound::Unbounded);
+    let (mut found, mut next) = (Vec::new(), None);
+    for (key, stored) in tables.range(RECEIPTS, keys, HEIGHTS_AT_ONCE)? {
+        let key = <[u8; 8]>::from_bytes(&key).map_err(NodeError::stored("height of receipts"))?;
+        let height = Height(u64::from_be_bytes(key));
+        let receipts = decode_receipts(&stored).map_err(NodeError::stored("receipts"))?;
+        found.extend(Withdrawal::among(height, &receipts));
+        next = Some(height.next());
+    }
+    Ok(next.map(|next| (found, next)))
 }
 
 pub(crate) fn decode(stored: &[u8]) -> Result<Withdrawal, NodeError> {

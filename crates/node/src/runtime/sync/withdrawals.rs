@@ -1,4 +1,4 @@
-//! Fetching the proofs of withdrawals that this node did not execute, so that they outlast those who did.
+//! Fetching the proofs of withdrawals that this node has not kept, so that they outlast those who did.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -53,6 +53,7 @@ pub(super) async fn fill(
     }
     let mut missing = missing(shared, whole..made).await?;
     let (count, mut pause) = (missing.count(), PAUSE);
+    take_from_receipts(shared, &mut missing).await?;
     loop {
         ask_all(shared, peers, &mut missing).await?;
         let lowest = missing.next(0).map(|gap| gap.start);
@@ -92,6 +93,35 @@ async fn missing(
         numbers.start = last.number() + 1;
         stored.iter().for_each(|it| missing.found(it.number()));
     }
+}
+
+/// Keeps those apart that 0.1.0 has left among its receipts: peers get none from there.
+async fn take_from_receipts(
+    shared: &Arc<Shared>,
+    missing: &mut MissingWithdrawals,
+) -> Result<(), NodeError> {
+    // Numbers ascend with heights.
+    let (mut height, mut number) = (Height(0), 0);
+    while missing.next(number).is_some() {
+        let taken = blocking(shared, move |shared| {
+            let found = withdrawals::among_receipts(&shared.tables, height)?;
+            if let Some((found, _)) = found.as_ref().filter(|(found, _)| !found.is_empty()) {
+                let mut batch = Batch::new();
+                withdrawals::put(&mut batch, found);
+                shared.tables.commit(&batch)?;
+            }
+            Ok(found)
+        });
+        let Some((found, next)) = taken.await? else {
+            break;
+        };
+        height = next;
+        for withdrawal in found {
+            missing.found(withdrawal.number());
+            number = withdrawal.number() + 1;
+        }
+    }
+    Ok(())
 }
 
 /// Asks the peers in turn, each until it has no more, says nothing or lies.
