@@ -1,5 +1,6 @@
 //! Calls to a validator's API.
 
+use std::io;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -64,9 +65,14 @@ impl Client {
             } else {
                 ""
             };
-            let error = anyhow!(error).context(format!(
-                "cannot reach {endpoint}: is a validator listening there? ({flags}{more})"
-            ));
+            let error = anyhow!(error);
+            let cause = error.root_cause().downcast_ref::<io::Error>();
+            let is_closed = cause.is_some_and(|it| it.kind() == io::ErrorKind::PermissionDenied);
+            let advice = match is_closed && endpoint.starts_with(SOCKET) {
+                true => "run the command as the validator's user, or as root".to_owned(),
+                false => format!("is a validator listening there? ({flags}{more})"),
+            };
+            let error = error.context(format!("cannot reach {endpoint}: {advice}"));
             Failure::new(Kind::Endpoint, error)
         };
         // Commands that need no validator never look at what the environment says of one.

@@ -339,8 +339,8 @@ reject_codes! {
     NoOffence = 10011, "the report shows nothing wrong";
     /// The shard is not stalled, or it was ordered already in this epoch.
     NotStalled = 10012, "the shard is not stalled, or it was ordered already";
-    /// Beacons on validators do not do this yet.
-    NotServed = 10013, "beacons on validators do not do this yet";
+    /// This chain takes no such thing.
+    NotServed = 10013, "this chain takes no such thing";
     /// Too many members of a shard's committee would leave at once.
     TooFewStay = 10014, "too few of a shard's committee would stay: try again when it has turned";
 }

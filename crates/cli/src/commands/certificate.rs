@@ -164,7 +164,9 @@ fn read(file: &Path) -> anyhow::Result<ShownCertificate> {
     let unreadable = || format!("cannot read {name}");
     let bytes = std::fs::read(file).with_context(unreadable)?;
     if ProofBundle::from_file(&bytes).is_ok() {
-        bail!("{name} is a proof: `quorate proof verify` checks it");
+        bail!(
+            "{name} is a proof: `quorate proof verify` checks it, and `quorate certificate show --json --height H` gets the certificate of its height"
+        );
     }
     let text = text(&bytes).with_context(unreadable)?;
     let certificates = serde_json::Deserializer::from_str(text).into_iter::<ShownCertificate>();

@@ -1,5 +1,6 @@
 //! A running chain goes from one committee to the next, as operators do it: a resharing by files, and `quorate epoch`.
 
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use nix::sys::signal::{Signal, kill};
@@ -168,12 +169,22 @@ fn sign_in_vain(committee: &Committee, newcomer: &Peer) {
         assert_eq!(story.contains("no epoch after 0"), epoch == "2", "{story}");
         assert!(!committee.path("word.json").exists());
         assert!(!quorate_files::seat::is_taken(&committee.path(share)));
+        story.into_owned()
     };
+    let consent = format!("./{share}.seat");
     for epoch in ["1", "2"] {
-        refuses_to(epoch, &format!("./{share}.seat"), "another --out", &|_| {});
+        let story = refuses_to(epoch, &consent, "another --out", &|_| {});
+        assert!(!story.contains("runs 0.1.0"), "{story}");
     }
-    let refuses =
-        |reason: &str, spoil: &dyn Fn(&mut Config)| refuses_to("1", "word.json", reason, spoil);
+    let story = refuses_to("1", &consent, "another --out", &|config| {
+        config.data_dir = unlocked(committee, &config.data_dir);
+    });
+    for said in [story, doctor(committee, "spoilt.toml")] {
+        assert!(said.contains("runs 0.1.0"), "{said}");
+    }
+    let refuses = |reason: &str, spoil: &dyn Fn(&mut Config)| {
+        refuses_to("1", "word.json", reason, spoil);
+    };
     refuses("next_share_keystore = ", &|config| {
         config.next_share_keystore = None
     });
@@ -208,6 +219,16 @@ fn sign_in_vain(committee: &Committee, newcomer: &Peer) {
         );
         config.identity_keystore = committee.path("other/identity.json");
     });
+}
+
+/// A data directory as it is while 0.1.0 runs on it: the tables are locked, and it is not.
+fn unlocked(committee: &Committee, data: &Path) -> PathBuf {
+    let links = committee.path("unlocked");
+    std::fs::create_dir(&links).unwrap();
+    for file in std::fs::read_dir(data).unwrap().map(Result::unwrap) {
+        std::os::unix::fs::symlink(file.path(), links.join(file.file_name())).unwrap();
+    }
+    links
 }
 
 /// Nor does it sign for a term that has begun, or with a share that has served.

@@ -2,6 +2,7 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, chown, symlink};
+use std::os::unix::net::UnixListener;
 
 use assert_cmd::Command;
 use nix::unistd::geteuid;
@@ -10,8 +11,8 @@ use crate::{Desk, Ran, laid_out};
 
 const CONFIG: &str = "net/validator-0/validator.toml";
 
-/// Runs a command on the first validator. Modes hold for it even where the tests run as root.
-fn run(desk: &Desk, arguments: &[&str]) -> Ran {
+/// The program. Modes hold for it even where the tests run as root.
+fn bound() -> Command {
     let program = env!("CARGO_BIN_EXE_quorate");
     let mut command = Command::new(program);
     if geteuid().is_root() {
@@ -19,8 +20,13 @@ fn run(desk: &Desk, arguments: &[&str]) -> Ran {
         command = Command::new("setpriv");
         command.args(["--bounding-set", without, "--inh-caps", without, program]);
     }
-    command.args(arguments).args(["--config", CONFIG]);
-    desk.finish(command.env_clear())
+    command.env_clear();
+    command
+}
+
+/// Runs a command on the first validator.
+fn run(desk: &Desk, arguments: &[&str]) -> Ran {
+    desk.finish(bound().args(arguments).args(["--config", CONFIG]))
 }
 
 /// A start ends with this code and reason, the doctor has the same, and neither advises what is for a loss.
@@ -82,6 +88,12 @@ fn what_is_closed_is_named() {
 fn what_is_no_directory_is_named() {
     let desk = laid_out::chain();
     let [data, key] = ["data", "key"].map(|name| desk.path("net/validator-0").join(name));
+    let files = fs::read_dir(&key).unwrap().map(|file| file.unwrap().path());
+    for sealing in files.filter(|file| file.extension().is_some_and(|it| it == "sealing")) {
+        fs::remove_file(&sealing).unwrap();
+        symlink("volume/sealing", &sealing).unwrap();
+    }
+    is_refused(&desk, 3, "is a link to volume/sealing, which is not");
     fs::remove_dir_all(&key).unwrap();
     symlink("volume/key", &key).unwrap();
     is_refused(&desk, 3, "key is a link to volume/key, which is not");
@@ -100,17 +112,35 @@ fn a_place_that_takes_no_socket_is_named() {
     symlink("nowhere", desk.path("link")).unwrap();
     fs::create_dir(desk.path("closed")).unwrap();
     fs::set_permissions(desk.path("closed"), Permissions::from_mode(0o500)).unwrap();
+    let doctor_with = |place: &str| {
+        let socket = format!("admin = \"unix:{}\"", desk.path(place).display());
+        desk.write(CONFIG, &written.replace(admin.unwrap(), &socket), 0o644);
+        run(&desk, &["doctor"]).out
+    };
     for (place, reason) in [
         ("link", "something else than a socket"),
         ("net", "something else than a socket"),
         ("closed/admin.sock", "Permission denied"),
+        ("missing/admin.sock", "No such file"),
     ] {
-        let socket = format!("admin = \"unix:{}\"", desk.path(place).display());
-        desk.write(CONFIG, &written.replace(admin.unwrap(), &socket), 0o644);
-        let said = run(&desk, &["doctor"]).out;
+        let said = doctor_with(place);
         let fails = |line: &str| line.starts_with("FAIL  listeners") && line.contains(reason);
         assert!(said.lines().any(fails), "{said}");
     }
+    // The first start makes this one.
+    let said = doctor_with("net/validator-0/data/admin.sock");
+    assert!(!said.contains("listen.admin"), "{said}");
+}
+
+#[test]
+fn a_socket_of_another_user_is_not_taken_for_an_absent_validator() {
+    let desk = laid_out::chain();
+    let socket = desk.path("admin.sock");
+    let _listener = UnixListener::bind(&socket).unwrap();
+    fs::set_permissions(&socket, Permissions::from_mode(0o000)).unwrap();
+    let admin = format!("unix:{}", socket.display());
+    let asked = desk.finish(bound().args(["status", "--admin", &admin]));
+    asked.fails(4, &["as the validator's user"]);
 }
 
 #[test]

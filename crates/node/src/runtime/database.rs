@@ -380,6 +380,15 @@ pub fn in_use(directory: &Path) -> std::io::Result<bool> {
     Ok(i32::from(lock.l_type) != libc::F_UNLCK)
 }
 
+/// Whether a process has the tables open without the lock of their directory. If it is a validator, it is of 0.1.0.
+#[must_use]
+#[inline]
+pub fn in_use_unlocked(directory: &Path) -> bool {
+    let is_used = || in_use(directory).is_ok_and(|is_used| is_used);
+    // The lock is tried only while no validator could start anyway. One may have ended just then.
+    is_used() && DirectoryLock::take(directory).is_ok_and(|_held| is_used())
+}
+
 /// The beacon's words for the keys of committees.
 struct Words(Vec<EpochProof>);
 

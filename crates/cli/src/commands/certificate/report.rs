@@ -47,7 +47,13 @@ pub(super) async fn run(
     let advice = "--endpoint must be a validator of the beacon, in the network of --genesis";
     let asked = BeaconState::ask(&client, network).await;
     asked.map_err(|failure| failure.advise(advice.to_owned()))?;
-    let height = submit(&client, network, &Operation::Fraud { first, second }).await?;
+    let height = submit(&client, network, &Operation::Fraud { first, second }).await;
+    let advice =
+        "One that a loss has made void shows no fork: `quorate certificate verify --losses` tells";
+    let height = height.map_err(|failure| match failure.kind() {
+        Kind::Rejected => failure.advise(advice.to_owned()),
+        _ => failure,
+    })?;
     let state = BeaconState::ask(&client, network).await;
     let taken = format!("The beacon has taken the report at height {height} all the same");
     let state = state.map_err(|failure| failure.advise(taken))?;

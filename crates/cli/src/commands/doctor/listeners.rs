@@ -2,6 +2,7 @@
 
 use std::io::{self, ErrorKind};
 use std::os::unix::net::UnixStream;
+use std::path::absolute;
 use std::time::Duration;
 
 use quorate_console::client::Client;
@@ -57,6 +58,7 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
     for (name, address) in listeners {
         match is_free(&address) {
             Ok(true) => {}
+            Err(error) if error.kind() == ErrorKind::NotFound && is_made(config, &address) => {}
             Ok(false) => taken.push((name, address)),
             Err(error) => {
                 let why = match error.kind() {
@@ -139,6 +141,10 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         };
         found.push(Finding::ok("listeners", says));
     }
+    if runs && database::in_use_unlocked(&config.data_dir) {
+        let says = "the validator runs 0.1.0, which is left behind at a turn to later rules: start it with this program (docs/upgrading.md)";
+        found.push(Finding::warn("program", says));
+    }
     process
 }
 
@@ -160,6 +166,18 @@ fn story(refusal: &Status, known: &Known, reason: ErrorReason) -> Option<String>
         && metadata_of(refusal, "chain_id") == Some(chain.to_string())
         && metadata_of(refusal, "identity") == Some(identity.to_string());
     is_own.then(|| refusal.message().to_owned())
+}
+
+/// Whether a socket's folder is one that a start makes: the data directory, or one above it.
+fn is_made(config: &Config, address: &ListenAddress) -> bool {
+    let ListenAddress::Unix(path) = address else {
+        return false;
+    };
+    let (Ok(socket), Ok(data)) = (absolute(path), absolute(&config.data_dir)) else {
+        return false;
+    };
+    let folder = socket.parent();
+    folder.is_some_and(|folder| data.starts_with(folder))
 }
 
 /// Whether nobody listens there, and this process could.

@@ -146,7 +146,7 @@ fn judge(network: &Network, shard: ShardId, endpoint: &str, info: &ServiceInfo) 
 fn stopped(own: ShardId, endpoint: &str, theirs: &[Channel]) -> Option<Finding> {
     theirs.iter().find(|it| it.stopped && it.shard == own.0)?;
     let says = format!(
-        "{endpoint} says that the beacon has stopped this shard, and for so long its payments to others wait: see `quorate validator list`"
+        "{endpoint} says that the beacon has stopped this shard: its payments to others wait for so long, after a fork for ever. See `quorate validator list`"
     );
     Some(Finding::warn(name(own), says))
 }
@@ -155,13 +155,18 @@ async fn beacon_says(endpoint: &str, network: &Network) -> Result<BeaconState, F
     BeaconState::ask(&Client::connect(endpoint).await?, network).await
 }
 
-/// What holds the network up, by the word of one validator of the beacon; but for a shard whose stop is `known`.
+/// What holds the network up, by the word of one validator of the beacon; but for a shard whose stop is `known`, unless it has forked.
 fn held_up(known: Option<ShardId>, told: &GetBeaconResponse) -> Vec<Finding> {
     let stopped = told.shards.iter().take(SHARDS_MAX as usize);
-    let stopped = stopped.filter(|it| it.stopped.is_some() && Some(ShardId(it.shard)) != known);
-    let says =
-        "the beacon has stopped it, and payments from and to it wait: see `quorate validator list`";
-    let stopped = stopped.map(|it| Finding::warn(name(ShardId(it.shard)), says));
+    let stopped = stopped.filter(|it| it.stopped.is_some()).filter_map(|it| {
+        let shard = ShardId(it.shard);
+        let says = match it.forked {
+            true => "it has forked, and the beacon has stopped it for good: docs/forks.md",
+            false if Some(shard) == known => return None,
+            false => "the beacon has stopped it, and payments from and to it wait: see `quorate validator list`",
+        };
+        Some(Finding::warn(name(shard), says))
+    });
     let says = "its draw is overdue, for too few validators are registered: no committee changes";
     let overdue = is_overdue(told).then(|| Finding::warn(name(ShardId::BEACON), says));
     stopped.chain(overdue).collect()
@@ -192,12 +197,15 @@ mod tests {
             stopped: is_stopped.then(Default::default),
             ..BeaconShard::default()
         });
-        let told = GetBeaconResponse {
+        let mut told = GetBeaconResponse {
             shards: shards.into(),
             ..GetBeaconResponse::default()
         };
         let found = held_up(Some(ShardId(1)), &told);
         assert!(found.iter().map(|it| &it.about).eq(["shard 2"]));
+        told.shards[0].forked = true;
+        let found = held_up(Some(ShardId(1)), &told);
+        assert!(found[0].about == "shard 1" && found[0].says.contains("for good"));
     }
 
     #[test]

@@ -114,7 +114,8 @@ impl Change {
     pub(super) fn text(&self) -> String {
         let Some(story) = &self.waits_for else {
             return match self.drawn {
-                true => "this shard has heard of no draw by the beacon since this committee began"
+                true => "this shard has heard of no draw by the beacon since this committee began; if `quorate validator list` has one, \
+                         see with `quorate doctor` that its members reach the beacon"
                     .into(),
                 false => "nobody has said who sits next with `quorate epoch next`".into(),
             };

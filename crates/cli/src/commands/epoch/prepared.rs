@@ -8,7 +8,7 @@ use quorate_console::tell;
 use quorate_files::config::Config;
 use quorate_files::genesis_file;
 use quorate_files::keystore::{Keystore, KeystoreError, Passphrase, is_erased};
-use quorate_node::{complete_peers, share, sitting, started};
+use quorate_node::{complete_peers, database, share, sitting, started};
 use quorate_types::{IdentityKey, NextCommittee, TermStart};
 
 /// Requires that of the validator with this configuration. `passphrase` has opened `share`, which is that of `member`.
@@ -73,6 +73,12 @@ pub(super) fn require(
         toml::Value::from(signs.display().to_string())
     );
 
+    if database::in_use_unlocked(&config.data_dir) {
+        tell!(
+            "warning: this validator still runs 0.1.0, and will end at a turn to later rules. Start it with this program before you \
+             hand the word on"
+        );
+    }
     if config.lacks_beacon(&genesis) {
         tell!(
             "warning: `shards` does not say where the beacon is: from rules 2 on a shard whose members lack that never turns. Add it \

@@ -13,6 +13,9 @@ use super::prepared;
 use super::word::{Seat, names, unsigned};
 use crate::args::SeatArgs;
 
+const TURNED: &str = "If the committee has changed by itself since, its validator has erased this share and holds a newer one: such turns \
+                      take `quorate epoch next`";
+
 /// New members get the chain's state from those who stay, so one honest member must that has it. f may lie, and f more may not
 /// have executed the last commit when the others leave. Whoever signs sees to it.
 fn require_overlap(next: &NextCommittee, purpose: &Purpose) -> anyhow::Result<()> {
@@ -34,7 +37,11 @@ pub(super) fn seat(args: &SeatArgs, json: bool) -> Result<(), Failure> {
     let (next, checked) = unsigned(&args.next)?;
     require_overlap(&next, &checked.transcript.definition.purpose).or_fail(Kind::File)?;
     let passphrase = passphrase(args).or_fail(Kind::File)?;
-    let share = keys::share(&args.share_keystore, &passphrase).or_fail(Kind::File)?;
+    let share = keys::share(&args.share_keystore, &passphrase).or_fail(Kind::File);
+    let share = share.map_err(|failure| match failure.cause() {
+        Some(KeystoreError::Erased { .. }) => failure.advise(TURNED.to_owned()),
+        _ => failure,
+    })?;
     let key = share.public_key();
     let member = next
         .members
