@@ -1,4 +1,5 @@
 # Four validators, each in a container of its own, to try out what operators do: one machine made all their keys.
+#   ../image/rootfs PROGRAM
 #   docker compose up --detach --wait
 #   docker compose --profile watch up --detach --wait     # and Grafana on http://127.0.0.1:3000
 name: quorate

@@ -2,9 +2,11 @@
 
 image:
   repository: quorate
-  # Without it: the chart's appVersion.
+  # Without it: the chart's appVersion. To pin a digest: 0.2.0@sha256:...
   tag: ""
   pullPolicy: IfNotPresent
+  # Names of the Secrets that open the registry.
+  pullSecrets: []
 
 # Runs a shell instead of the validator, to make its keys and validator.toml on the volume.
 setup: false
@@ -13,7 +15,7 @@ setup: false
 #   kubectl create secret generic ada --from-file=quorate-passphrase=passphrase
 passphraseSecret: ""
 
-# What one start needs more: [--lost-disk], or [--only-one, "812"]. Take it out again once the validator has started.
+# What one start needs more: [--lost-disk], or [--only-one, "812"], each word apart. Take it out again once the validator has started.
 # A pod that is not Ready gets no new values until it is deleted: kubectl delete pod ada-0
 options: []
 
@@ -27,6 +29,8 @@ storage:
 peers:
   # ClusterIP (nobody outside), LoadBalancer or NodePort
   type: LoadBalancer
+  # With NodePort, the port to enrol with. Without it the cluster takes one, and another if the chart is installed again.
+  nodePort: 0
   annotations: {}
 
 resources:

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "quorate.name" . }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
   selector: {{- include "quorate.selector" . | nindent 4 }}
@@ -28,3 +28,6 @@ spec:
     - name: peers
       port: 7102
       targetPort: peers
+      {{- with .Values.peers.nodePort }}
+      nodePort: {{ int . }}
+      {{- end }}

@@ -1,7 +1,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "quorate.name" . }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
   serviceName: {{ .Release.Name }}-peers
@@ -19,6 +19,12 @@ spec:
       # Environment variables of other services are of no use here.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ quote . }}
+        {{- end }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -37,7 +43,8 @@ spec:
           {{- else }}
           # A StatefulSet starts whoever ends, also one that has left the committee: it stands by.
           {{- $args := list "run" "--config" "validator.toml" "--stand-by" }}
-          {{- range .Values.options }}
+          {{- /* `--set options={}` gives one that is empty. */}}
+          {{- range without (.Values.options | default list) "" "--stand-by" }}
           {{- /* Numbers of a values file are floats, which toString writes as 1.234567e+06. The schema takes only whole ones. */}}
           {{- $args = append $args (ternary (printf "%.0f" .) (toString .) (kindIs "float64" .)) }}
           {{- end }}
