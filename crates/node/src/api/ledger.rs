@@ -203,7 +203,7 @@ impl<V: LedgerView> LedgerService for LedgerApi<V> {
     ) -> Result<Response<GetLossesResponse>, Status> {
         let view = self.view.newest(StateKey::LOSSES).await;
         let view = view.map_err(Fault::from)?;
-        if self.view.is_replaced() {
+        if self.view.is_known_replaced() {
             return Err(Fault::replaced().into());
         }
         let losses = view.value.map(|value| Losses::from_bytes(&value));

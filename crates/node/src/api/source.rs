@@ -253,7 +253,7 @@ pub trait LedgerView: Send + Sync + 'static {
     }
 
     /// Whether it knows that another committee goes on in its shard, of whose loss its own state does not tell.
-    fn is_replaced(&self) -> bool {
+    fn is_known_replaced(&self) -> bool {
         false
     }
 

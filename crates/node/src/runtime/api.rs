@@ -197,8 +197,8 @@ impl LedgerView for Service {
         self.shared.is_catching_up()
     }
 
-    fn is_replaced(&self) -> bool {
-        self.shared.goes_on_in_vain()
+    fn is_known_replaced(&self) -> bool {
+        self.shared.is_known_replaced()
     }
 
     fn head(&self) -> watch::Receiver<Head> {

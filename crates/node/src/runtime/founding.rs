@@ -275,7 +275,7 @@ impl Shared {
     /// Whether this committee has ordered such a record itself, which one that only lags never does. It cannot give way if the shard has
     /// turned since the loss: no record tells any more where it went on.
     #[inline]
-    pub(super) fn goes_on_in_vain(&self) -> bool {
+    pub(super) fn is_known_replaced(&self) -> bool {
         if !self.may_be_lost() {
             return false;
         }

@@ -215,7 +215,7 @@ impl Shared {
 
     /// What the validator waits for, unless it is ready: it takes part, it is in step, and heights are certified.
     pub(crate) fn waits(&self) -> Option<Wait> {
-        if self.goes_on_in_vain() {
+        if self.is_known_replaced() {
             return Some(Wait::Replaced);
         }
         if self.room.is_short() {

@@ -26,7 +26,7 @@ pub(super) const RETRY_POOL: Duration = Duration::from_millis(250);
 impl Submitter for Service {
     /// Only clients are told to come back later: what this validator itself has to say, and what it carries, waits for nobody.
     async fn submit(&self, mut transactions: Vec<Bytes>) -> Vec<Result<Accepted, SubmitError>> {
-        if self.shared.goes_on_in_vain() {
+        if self.shared.is_known_replaced() {
             let refused = vec![Err(SubmitError::Replaced); transactions.len()];
             self.shared.count_refused(&refused);
             return refused;
