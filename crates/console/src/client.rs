@@ -320,6 +320,7 @@ pub fn was_refused(status: &Status) -> bool {
             ErrorReason::TransactionRejected
                 | ErrorReason::InvalidField
                 | ErrorReason::PoolFull
+                | ErrorReason::Replaced
                 | ErrorReason::TooManyStreams
                 | ErrorReason::TooMuchTraffic
         )

@@ -28,6 +28,8 @@ enum Ends {
     /// The answer gets lost.
     Broken,
     Full,
+    /// Its committee is not the shard's any more.
+    Replaced,
     /// Accounts have a price.
     Priced,
     /// It says that all is done, and has no certificate.
@@ -59,6 +61,7 @@ impl SubmitService for Fake {
                 }));
             }
             Ends::Full => Fault::pool_full(Duration::ZERO).into(),
+            Ends::Replaced => Fault::replaced().into(),
             Ends::Priced => Fault::rejected(RejectCode::InsufficientFree).into(),
         })
     }
@@ -203,13 +206,15 @@ async fn only_a_number_that_was_counted_is_offered_again() {
 
 #[tokio::test]
 async fn what_was_refused_is_not_in_doubt() {
-    let (outcome, _) = hand_in(Ends::Full, "certified").await;
-    let failure = outcome.expect_err("there was no room");
-    assert_eq!(failure.kind(), Kind::Endpoint);
-    assert!(
-        !failure.to_string().contains("may still happen"),
-        "{failure}"
-    );
+    for ends in [Ends::Full, Ends::Replaced] {
+        let (outcome, _) = hand_in(ends, "certified").await;
+        let failure = outcome.expect_err("it was not taken");
+        assert_eq!(failure.kind(), Kind::Endpoint, "{failure}");
+        assert!(
+            !failure.to_string().contains("may still happen"),
+            "{failure}"
+        );
+    }
 }
 
 #[tokio::test]
