@@ -35,7 +35,7 @@ use quorate_validator::LoggedError;
 use super::archive::stored::{PLACE, STATE};
 use super::directory_lock::DirectoryLock;
 use super::error::NodeError;
-use super::store::Owner;
+use super::store::{Owner, look_into_tables};
 
 pub use export::export;
 pub use format::FileSummary;
@@ -328,6 +328,15 @@ impl Directory<'_> {
         DirectoryLock::take(self.path).map_err(|_| DatabaseError::Busy {
             path: self.path.to_owned(),
         })
+    }
+
+    /// Opens the tables for reading, and gives the store's id. The lock is taken where it is free, for without it a reader passes for
+    /// a validator of 0.1.0; one that stands by has it, and its tables can be read.
+    fn look_into(&self) -> Result<(Option<DirectoryLock>, Tables, [u8; 32]), DatabaseError> {
+        self.require_data()?;
+        let lock = self.lock().ok();
+        let (tables, id) = self.opened(look_into_tables(self.path, self.owner()))?;
+        Ok((lock, tables, id))
     }
 
     /// Tells that the directory is in use from other errors of opening it.

@@ -12,7 +12,6 @@ use quorate_types::{
 
 use super::super::archive::Archive;
 use super::super::archive::stored::{stored_below, stored_certificate};
-use super::super::store;
 use super::format::{FileSummary, MAGIC, MAGIC_VOUCHED, after};
 use super::{Chain, DatabaseError, Directory, Fault, Progress};
 
@@ -31,9 +30,7 @@ pub fn export(
     with_state: bool,
     progress: Progress<'_>,
 ) -> Result<FileSummary, DatabaseError> {
-    directory.require_data()?;
-    let opened = store::look_into_tables(directory.path, directory.owner());
-    let (tables, _) = directory.opened(opened)?;
+    let (_lock, tables, _) = directory.look_into()?;
     let restored = Archive::restore(&tables)?;
     let words = directory.words(&tables, restored.head.as_ref())?;
     // An import has certificates, and no state.

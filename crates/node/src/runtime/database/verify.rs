@@ -87,9 +87,7 @@ pub fn verify(
     directory: &Directory<'_>,
     progress: Progress<'_>,
 ) -> Result<Vec<Check>, DatabaseError> {
-    directory.require_data()?;
-    let opened = store::look_into_tables(directory.path, directory.owner());
-    let (mut tables, id) = directory.opened(opened)?;
+    let (_lock, mut tables, id) = directory.look_into()?;
     let mut checks = Vec::new();
     let mut note = |part, result: Result<Good, Fault>| {
         let (good, fault) = match result {

@@ -7,7 +7,7 @@ use quorate_files::config::Pruning;
 use quorate_node::database::{
     self, Check, DatabaseError, Directory, Fault, FileSummary, Part, check_file,
 };
-use quorate_node::{Node, NodeError, StartOptions};
+use quorate_node::{DirectoryLock, Node, NodeError, StartOptions};
 use quorate_store::tables::{Batch, Table, Tables, TablesError, TablesOptions};
 use quorate_store::wal::WalError;
 use quorate_types::{Blake3, Decode, DomainTag, Encode, Header, Height};
@@ -351,7 +351,17 @@ async fn a_directory_that_is_in_use_missing_or_of_somebody_else_is_refused() {
     let busy = database::import(&directory(&committee, &data, 0), &data, &mut |_, _, _| ());
     std::assert_matches!(busy, Err(DatabaseError::Busy { .. }));
     stop_all(vec![seat]).await;
+    let mut locked = Vec::new();
+    let checks = database::verify(&directory(&committee, &data, 0), &mut |_, _, _| {
+        locked.push(DirectoryLock::take(&data).is_err());
+    });
+    assert_good(&checks.unwrap());
+    locked.dedup();
+    assert_eq!(locked, [true], "a reader has the lock");
+    // As a validator does that stands by.
+    let standing_by = DirectoryLock::take(&data).unwrap();
     assert_good(&verify(&committee, &data).unwrap());
+    drop(standing_by);
 
     let nothing = export(&committee, &committee.directory.path().join("none"));
     std::assert_matches!(nothing, Err(DatabaseError::NothingCertified));
