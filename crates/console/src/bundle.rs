@@ -215,7 +215,8 @@ pub async fn vouched(
         let error = anyhow!(
             "the committee of shard {shard} is that of epoch {epoch}, and the beacon has recorded epoch {recorded}: try again when {who_is_late}"
         );
-        let advice = "If that lasts, see that shard and beacon are of one network.";
+        let advice = "If that lasts, the shard may be lost, or of another network. With --genesis and no --beacon the file is written now, \
+                      and a genesis file verifies it.";
         return Err(Failure::new(Kind::Endpoint, error).advise(advice.to_owned()));
     }
     Ok(KeySource::Beacon(Box::new(proof)))

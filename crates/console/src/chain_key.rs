@@ -115,7 +115,8 @@ impl ChainKey {
         let key = match key {
             Some((_, key)) => key,
             None => {
-                let key = self.fresh(vouched)?;
+                let key = self.fresh(vouched);
+                let key = key.map_err(|error| self.mix_up(certificate).unwrap_or(error))?;
                 *known() = Some((vouched.to_vec(), key.clone()));
                 key
             }
@@ -145,6 +146,15 @@ impl ChainKey {
             }
             _ => self.first.verify_bundle(bytes),
         }
+    }
+
+    /// Why no word verifies for a certificate, if that names a chain which this key knows nothing of.
+    fn mix_up(&self, certificate: &[u8]) -> Option<LightError> {
+        let named = quorate_types::Certificate::from_bytes(certificate).ok()?;
+        let (expected, found) = (self.chain(), named.header.chain);
+        let of_network = |beacon: &TrustedBeacon| beacon.network().of_shard(named.header.shard);
+        (found != expected && self.beacon().map(of_network) != Some(found))
+            .then_some(LightError::WrongChain { expected, found })
     }
 
     /// The key that a word is for. It must be this chain's, unless this is the beacon's, which stands for all.

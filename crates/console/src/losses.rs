@@ -104,12 +104,14 @@ impl Asking<'_> {
         let Some((beacon, key)) = anchoring else {
             return Ok(not_void);
         };
-        let beacon = beacon?;
+        let (beacon, term) = beacon?;
         // The very certificate that proves the losses: one that is anchored later might be of a term after another loss.
         let attempt = async || {
             let (not_void, newest) = counting().await?;
+            let epoch = newest.header.epoch;
             let operation = Operation::Anchor(Box::new(newest));
-            let at = beacon::submit_under(&beacon, key, &operation).await?;
+            let at = beacon::submit_under(&beacon, key, &operation).await;
+            let at = at.map_err(|failure| or_ended(failure, epoch, term))?;
             Ok(NotVoid {
                 anchored_at: Some(at.0),
                 ..not_void
@@ -186,23 +188,24 @@ pub fn remind(shard: ShardId, has_beacon: bool) {
     }
 }
 
-/// A validator of the beacon, unless that has given the shard up.
+/// A validator of the beacon, unless that has given the shard up, and the term that it says the shard is in.
 async fn reach_beacon(
     address: &str,
     key: &TrustedBeacon,
     shard: ShardId,
-) -> Result<Client, Failure> {
+) -> Result<(Client, Epoch), Failure> {
     let beacon = Client::connect_by(address, "--anchor URL").await?;
     // A shard's validator would only say that it cannot read the certificate.
     let advice = "--anchor must be a validator of the beacon, in the network of the file";
     let state = BeaconState::ask_under(&beacon, key).await;
     let state = state.map_err(|failure| failure.advise(advice.to_owned()))?;
-    if state.shard(shard)?.forked {
+    let told = state.shard(shard)?;
+    if told.forked {
         let error =
             anyhow!("shard {shard} has forked, says {address}: nothing of it is anchored any more");
         return Err(Failure::new(Kind::Disagreement, error));
     }
-    Ok(beacon)
+    Ok((beacon, Epoch(told.epoch.unwrap_or_default())))
 }
 
 /// Tries until the beacon takes a certificate, or the time is up. Anchoring twice does no harm, so doubt is no reason to stop.
@@ -219,14 +222,15 @@ async fn until_taken<T>(
         let reason = match failure.kind() {
             Kind::Rejected => REFUSED.to_owned(),
             Kind::InDoubt => "the beacon does not answer in time".to_owned(),
-            // The pool of a beacon that stands still, or a validator that starts its next term.
+            // The pool of a beacon that stands still, or a validator that starts its next term, or never will.
             Kind::Endpoint => failure.to_string(),
             _ => return Err(failure),
         };
         if Instant::now() >= end {
-            let error = anyhow!("not void so far, and not known to be anchored: {reason}");
-            let advice =
-                "Ask again: nothing is anchored while the shard or the beacon stands still.";
+            let error = anyhow!(
+                "not known to be anchored, and not void as far as this validator knows: {reason}"
+            );
+            let advice = "Ask again, also another validator of the shard. Nothing is anchored while the shard or the beacon stands still.";
             return Err(Failure::new(Kind::Incomplete, error).advise(advice.to_owned()));
         }
         if !is_told {
@@ -238,6 +242,18 @@ async fn until_taken<T>(
         }
         sleep(AGAIN).await;
     }
+}
+
+/// Why the beacon refuses a certificate of a term that it knows to be over. A replaced committee that is cut off knows of no loss.
+fn or_ended(failure: Failure, certified: Epoch, term: Epoch) -> Failure {
+    if failure.kind() != Kind::Rejected || certified >= term {
+        return failure;
+    }
+    let error = anyhow!(
+        "this validator is in epoch {certified}, and the beacon says that the shard is in epoch {term}. It is behind, or its committee \
+         was replaced after a loss: then the file may be void"
+    );
+    Failure::new(Kind::Endpoint, error)
 }
 
 /// Who knows a later committee's key alone cannot verify what a validator of the first one says. That makes it no liar.
@@ -331,6 +347,23 @@ mod tests {
         // The shard is lost meanwhile, or somebody lies.
         for kind in [Kind::Void, Kind::Unverified] {
             assert_eq!(after(&[Kind::Rejected, kind]).await, Err(kind));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_validator_whose_term_is_over_is_named_as_the_reason() {
+        for (kind, term, is_named) in [
+            (Kind::Rejected, 8, true),
+            (Kind::Rejected, 4, false),
+            (Kind::InDoubt, 8, false),
+        ] {
+            let refused = || Failure::new(kind, anyhow!("no"));
+            let attempt = async || Err::<(), _>(or_ended(refused(), Epoch(4), Epoch(term)));
+            let failure = until_taken(Instant::now() + WAIT, attempt).await;
+            let failure = failure.unwrap_err();
+            assert_eq!(failure.kind(), Kind::Incomplete);
+            let told = failure.to_string();
+            assert_eq!(told.contains("replaced after a loss"), is_named, "{told}");
         }
     }
 

@@ -110,3 +110,26 @@ fn what_a_shard_certifies_proves_nothing_of_its_beacon() {
     let refused = trust.verify_own(Some(&answer)).unwrap_err();
     assert_eq!(refused.kind(), Kind::Unverified);
 }
+
+#[test]
+fn a_later_term_of_another_network_is_a_mix_up_and_a_forged_word_is_none() {
+    let [beacon, other, shard] = [(); 3].map(|()| ShareSecret::random(&mut random::generator()));
+    let header = Header {
+        chain: CHAIN.of_shard(SHARD),
+        ..certificate(&shard).header
+    };
+    let (signed, word) = (sign(header, &shard).to_bytes(), word(&shard, &beacon));
+    let is_mix_up = |key: ChainKey| {
+        let error = key.verify_bytes(&signed, &word).unwrap_err();
+        matches!(error, LightError::WrongChain { .. })
+    };
+    let of_beacon = |network| {
+        let key = TrustedBeacon::new(network, &other.public_key()).unwrap();
+        Trust::of_beacon(key, String::new()).unwrap().key
+    };
+    let elsewhere = ChainId([9; 32]);
+    let alone = TrustedKey::new(elsewhere, SHARD, Epoch(0), &other.public_key()).unwrap();
+    assert!(is_mix_up(ChainKey::one(alone)));
+    assert!(is_mix_up(of_beacon(elsewhere)));
+    assert!(!is_mix_up(of_beacon(CHAIN)));
+}
