@@ -52,10 +52,14 @@ pub(crate) enum CertificateCommand {
 #[derive(Debug, Args)]
 pub(crate) struct FollowArgs {
     /// The first height, from 1 to one above the newest; without it, the next one that is certified.
-    #[arg(long, value_name = "HEIGHT", value_parser = certified_height)]
+    #[arg(long, value_name = "HEIGHT", group = "start", value_parser = certified_height)]
     pub(crate) from: Option<Height>,
-    /// The last height, with --from; without it, this goes on until Ctrl-C.
-    #[arg(long, value_name = "HEIGHT", requires = "from", value_parser = certified_height)]
+    /// Go on where an earlier run has ended: the file has its last line of --json. Tells if a loss has made that height void (exit
+    /// code 23), or the next one does not follow it (6).
+    #[arg(long, value_name = "FILE", group = "start")]
+    pub(crate) after: Option<PathBuf>,
+    /// The last height, with --from or --after; without it, this goes on until Ctrl-C.
+    #[arg(long, value_name = "HEIGHT", requires = "start", value_parser = certified_height)]
     pub(crate) to: Option<Height>,
     #[command(flatten)]
     pub(crate) trust: TrustArgs,

@@ -1,24 +1,24 @@
 //! `quorate certificate`.
 
+mod file;
 mod follow;
 mod report;
 
 use std::path::Path;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow};
 use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::losses::{Asking, NotVoid, remind};
 use quorate_console::time::time_of;
 use quorate_console::trust::{GIVEN, Trust};
 use quorate_console::{output, tell};
-use quorate_files::{FileKind, genesis_file, text};
+use quorate_files::genesis_file;
 use quorate_light::TrustedBeacon;
-use quorate_types::{
-    Certificate, Encode, EpochProof, Header, Height, ProofBundle, ShardId, ThresholdKey,
-};
+use quorate_types::{EpochProof, Header, Height, ShardId, ThresholdKey};
 use serde::Serialize;
 
+use self::file::{open, verified};
 use crate::args::{CertificateCommand, TrustArgs};
 use crate::shown::ShownCertificate;
 
@@ -159,42 +159,6 @@ async fn show(
     Ok(())
 }
 
-fn read(file: &Path) -> anyhow::Result<ShownCertificate> {
-    let name = file.display();
-    let unreadable = || format!("cannot read {name}");
-    let bytes = std::fs::read(file).with_context(unreadable)?;
-    if ProofBundle::from_file(&bytes).is_ok() {
-        bail!(
-            "{name} is a proof: `quorate proof verify` checks it, and `quorate certificate show --json --height H` gets the certificate of its height"
-        );
-    }
-    let text = text(&bytes).with_context(unreadable)?;
-    let certificates = serde_json::Deserializer::from_str(text).into_iter::<ShownCertificate>();
-    if certificates.map_while(Result::ok).nth(1).is_some() {
-        bail!(
-            "{name} has several certificates, and this takes one: put it in a file of its own. \
-             Of `quorate certificate follow --json` that is one line"
-        );
-    }
-    serde_json::from_str(text)
-        .with_context(|| format!("{name} is not what `quorate certificate show --json` prints"))
-        .map_err(|error| FileKind::Certificate.refusal(&bytes, file, error))
-}
-
-/// A file that agrees with itself. Its signature is not verified.
-fn open(file: &Path) -> Result<(ShownCertificate, Certificate), Failure> {
-    let shown = read(file).or_fail(Kind::File)?;
-    let certificate = shown
-        .to_certificate()
-        .with_context(|| format!("{}", file.display()))
-        .or_fail(Kind::File)?;
-    shown
-        .agrees_with(&certificate)
-        .with_context(|| format!("{}", file.display()))
-        .or_fail(Kind::Unverified)?;
-    Ok((shown, certificate))
-}
-
 async fn verify(
     file: &Path,
     key: Option<Key<'_>>,
@@ -215,17 +179,7 @@ async fn verify(
     let word = word.with_context(|| file.display().to_string());
     let word = word.or_fail(Kind::File)?;
     let trust = key.trust(header, word.as_ref())?;
-    let vouched = word.as_ref().map(Encode::to_bytes).unwrap_or_default();
-    let verified = trust.key.verify_bytes(&certificate.to_bytes(), &vouched);
-    let verified = verified.map_err(|error| {
-        let (name, source) = (file.display(), &trust.source);
-        let error = match trust.other_shard(&error) {
-            Some([own, other]) => anyhow!(
-                "{name} names {other} of this network, and {source} is for {own}: give the genesis file of {other}"
-            ),
-            None => anyhow!(error).context(format!("{name} does not verify")),
-        };
-        let failure = Failure::new(Kind::Unverified, error);
+    let verified = verified(file, &certificate, word.as_ref(), &trust).map_err(|failure| {
         match key {
             Key::Group(_) if shown.vouched.is_some() => failure.advise(
                 "Each committee of a shard has a key of its own: --genesis FILE, or --beacon-key KEY with --chain ID, verifies for all."

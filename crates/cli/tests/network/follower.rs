@@ -44,6 +44,16 @@ impl Follower {
         let [file, genesis] = [&file, &genesis].map(|path| path.to_str().unwrap());
         let verified = finished(&["certificate", "verify", file, "--genesis", genesis]);
         assert!(verified.status.success(), "{verified:?}");
+
+        // Another run goes on from a line of the first epoch.
+        std::fs::write(file, &lines[0]).unwrap();
+        let (endpoint, to) = (committee.public(0), height.to_string());
+        let follow = ["certificate", "follow", "--json", "--after", file];
+        let at = ["--to", &to, "--endpoint", &endpoint, "--genesis", genesis];
+        let again = finished(&[&follow[..], &at].concat());
+        assert!(again.status.success(), "{again:?}");
+        let again = String::from_utf8(again.stdout).unwrap();
+        assert!(again.lines().eq(&lines[1..]), "{again}");
     }
 }
 

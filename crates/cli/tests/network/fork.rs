@@ -73,6 +73,21 @@ pub(crate) async fn tell_fork(committee: &Committee, endpoint: &str) {
     for (command, code, says) in [
         (&["verify", &first][..], 0, ""),
         (&["verify", &first, "--losses"], 6, "has another header"),
+        (
+            &["follow", "--after", &first, "--to", "2"],
+            6,
+            "do not follow",
+        ),
+        (
+            &["follow", "--after", &file, "--to", "2"],
+            5,
+            "forged.json does not",
+        ),
+        (
+            &["follow", "--after", &first, "--to", "1"],
+            2,
+            "is not above",
+        ),
         (&["report", &first, &second], 6, "this chain has forked"),
         (&["report", &next, &first], 6, "this chain has forked"),
         (&["report", &first, &first], 10, "do not contradict"),

@@ -10,7 +10,7 @@ use quorate_console::client::Client;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::time::time_of;
 use quorate_console::trust::Trust;
-use quorate_console::{output, tell};
+use quorate_console::{epoch, output, tell};
 use quorate_rpc::ledger::v1::SubscribeFinalityRequest;
 use quorate_rpc::ledger::v1::subscribe_finality_request::Start;
 use quorate_rpc::types::v1::Certificate;
@@ -18,6 +18,7 @@ use quorate_types::{Header, Height};
 
 use self::chain::Chain;
 use self::subscription::{End, follow};
+use super::file::own_header;
 use crate::args::FollowArgs;
 use crate::shown::ShownCertificate;
 
@@ -34,11 +35,27 @@ pub(super) async fn run(args: FollowArgs, endpoint: &str, json: bool) -> Result<
         let answer = ledger.subscribe_finality(SubscribeFinalityRequest { start });
         Ok(answer.await?.into_inner())
     };
-    let mut chain = Chain::new(&trust, args.from);
+    let mut chain = match &args.after {
+        None => Chain::new(&trust, args.from),
+        Some(file) => {
+            let kept = own_header(file, &trust)?;
+            if let Some(to) = args.to.filter(|to| *to <= kept.height) {
+                let (name, height) = (file.display(), kept.height);
+                let error = anyhow!("--to {to} is not above height {height}, which {name} has");
+                return Err(Failure::new(Kind::Usage, error));
+            }
+            let (_, losses) = epoch::losses(&client, &trust).await?;
+            if let Some(above) = losses.void_above(kept.epoch, kept.height) {
+                return Err(told_void(above, Some(kept.height), endpoint, json));
+            }
+            Chain::after(&trust, kept)
+        }
+    };
+    let start = chain.due().map(|height| Start::FromHeight(height.0));
+    let mut is_told = false;
     let print = |certificate: &Certificate| {
-        let is_first = chain.last().is_none();
         let header = chain.append(certificate)?;
-        if is_first {
+        if !std::mem::replace(&mut is_told, true) {
             let whose = trust.whose_key(!certificate.vouched.is_empty());
             tell!("each height is verified; {whose}");
         }
@@ -52,19 +69,12 @@ pub(super) async fn run(args: FollowArgs, endpoint: &str, json: bool) -> Result<
             reader
         })
     };
-    let start = args.from.map(|height| Start::FromHeight(height.0));
     match follow(start, subscribe, print).await {
         Ok(()) => Ok(()),
         Err(End::Taking(failure)) => Err(failure),
         Err(End::Void { above }) => {
             let printed = chain.last().map(|last| last.height);
-            let (above, failure) = void(above, printed, endpoint);
-            if json {
-                let facts = serde_json::json!({ "error": { "void_above": above.0 } });
-                // The exit code and the message say what matters more.
-                let _ = output::line(true, &facts, |_| String::new());
-            }
-            Err(failure)
+            Err(told_void(above, printed, endpoint, json))
         }
         Err(End::Refused(status)) => Err(match chain.last() {
             None => client.refused(&status),
@@ -73,11 +83,22 @@ pub(super) async fn run(args: FollowArgs, endpoint: &str, json: bool) -> Result<
     }
 }
 
+/// The failure for a loss, of which programs get a last line.
+fn told_void(above: Height, printed: Option<Height>, endpoint: &str, json: bool) -> Failure {
+    let (above, failure) = void(above, printed, endpoint);
+    if json {
+        let facts = serde_json::json!({ "error": { "void_above": above.0 } });
+        // The exit code and the message say what matters more.
+        let _ = output::line(true, &facts, |_| String::new());
+    }
+    failure
+}
+
 /// The last height that stands after a loss, and what to tell. Whatever the endpoint says, the advice skips no height.
 fn void(above: Height, printed: Option<Height>, endpoint: &str) -> (Height, Failure) {
     let above = printed.map_or(above, |printed| above.min(printed));
     let error = anyhow!(
-        "the shard was lost, says {endpoint}: what stands here above height {above} is void"
+        "the shard was lost, says {endpoint}: what was printed above height {above} is void"
     );
     let advice = format!("Undo that. {}", go_on(above));
     (above, Failure::new(Kind::Void, error).advise(advice))
@@ -88,7 +109,8 @@ fn go_on(kept: Height) -> String {
     match kept {
         Height(0) => "Begin again with --from 1.".to_owned(),
         _ => format!(
-            "Go on with --from {kept}, at any validator of the chain: that height must come again with the same header."
+            "Go on with --from {kept}, at any validator of the chain: that height must come again with the same header. Or have that \
+             checked: --after FILE takes its line of --json."
         ),
     }
 }

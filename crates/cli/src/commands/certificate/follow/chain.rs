@@ -22,18 +22,30 @@ impl<'a> Chain<'a> {
         }
     }
 
+    /// One that goes on from a header which is verified.
+    pub(super) const fn after(trust: &'a Trust, last: Header) -> Self {
+        Self {
+            trust,
+            first: None,
+            last: Some(last),
+        }
+    }
+
     pub(super) const fn last(&self) -> Option<&Header> {
         self.last.as_ref()
+    }
+
+    /// The height that comes next; none while any may.
+    pub(super) fn due(&self) -> Option<Height> {
+        // An endpoint whose word is taken for the key can certify any number.
+        let next = |last: &Header| Height(last.height.0.saturating_add(1));
+        self.last().map(next).or(self.first)
     }
 
     pub(super) fn append(&mut self, certificate: &Certificate) -> Result<&Header, Failure> {
         let verified = self.trust.verify_own(Some(certificate))?;
         let (header, height) = (verified.header(), verified.header().height);
-        // An endpoint whose word is taken for the key can certify any number.
-        let due = self
-            .last()
-            .map(|last| Height(last.height.0.saturating_add(1)));
-        if let Some(due) = due.or(self.first).filter(|due| *due != height) {
+        if let Some(due) = self.due().filter(|due| *due != height) {
             let error =
                 anyhow!("height {due} is due, and the endpoint sends {height}: do not trust it");
             return Err(Failure::new(Kind::Unverified, error));
