@@ -93,7 +93,7 @@ async fn dispatch(cli: Cli) -> Result<(), Failure> {
         }
         Command::Margin(command) => margin::run(command, &endpoint, json).await,
         Command::Settle(command) => settle::run(command, json),
-        Command::Venue(args) => venue::run(args, json).await,
+        Command::Venue(args) => venue::run(args, &endpoint, json).await,
         Command::Status(args) => commands::status::run(args, &endpoint, json).await,
         Command::Top(args) => top::run(args, json).await,
         Command::Bench(args) => bench::run(args, json).await,

@@ -17,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use quorate_console::client::ENDPOINT;
 use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::keys;
 use quorate_console::output;
@@ -65,12 +66,18 @@ struct Running {
     trades_under_way: usize,
 }
 
-pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
+pub(crate) async fn run(args: VenueArgs, endpoint: &str, json: bool) -> Result<(), Failure> {
     let config = Config::read(&args.config).or_fail(Kind::File)?;
     let started = log::start(&config.log);
     started
         .with_context(|| format!("{}: log.level", args.config.display()))
         .or_fail(Kind::File)?;
+    if endpoint != ENDPOINT && !config.endpoints.iter().any(|it| it == endpoint) {
+        let file = args.config.display();
+        warn!(
+            "--endpoint and $QUORATE_ENDPOINT are not used: a venue asks the `endpoints` of {file}"
+        );
+    }
     let mut stop = Stop::watch(args.exit_with_parent)?;
     let genesis = Arc::new(genesis_file::read(&config.genesis).or_fail(Kind::File)?);
     let facts = facts(&genesis, &config.genesis).or_fail(Kind::File)?;
@@ -93,9 +100,8 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
         .with_context(|| format!("cannot use {}", config.data_dir.display()))
         .or_fail(Kind::File)?;
     let _lock = lock(&config.data_dir)?;
-    let (journal, state) = open_journal(disk, &facts, account)
-        .with_context(|| format!("the journal in {}", config.data_dir.display()))
-        .or_fail(Kind::File)?;
+    let opened = open_journal(disk, &facts, account);
+    let (journal, state) = opened.map_err(|error| cannot_open(error, &config.data_dir))?;
     let (open_orders, trades_under_way) = (state.open_orders(), state.trades_under_way());
     let watched = Watched::new(state.accounts());
     let epoch = state.epoch();
@@ -185,17 +191,39 @@ pub(crate) async fn run(args: VenueArgs, json: bool) -> Result<(), Failure> {
 }
 
 fn cannot_go_on(error: JournalError, data_dir: &Path) -> Failure {
-    let is_behind = matches!(error, JournalError::Behind(_));
+    let advice = match error {
+        JournalError::Behind(_) => Some(format!(
+            "Going on could settle trades twice. Stop any other venue with this key. {}",
+            begin_anew(data_dir)
+        )),
+        JournalError::Rival => Some(
+            "A batch from here would end that venue. Give this one a `sub` of its own; or stop that one, and name its data_dir here."
+                .to_owned(),
+        ),
+        _ => None,
+    };
     let error = anyhow::Error::from(error).context("the venue cannot go on");
     let failure = Failure::new(Kind::ValidatorEnded, error);
-    if !is_behind {
-        return failure;
+    advice.into_iter().fold(failure, Failure::advise)
+}
+
+fn cannot_open(error: anyhow::Error, data_dir: &Path) -> Failure {
+    let is_damaged = error.downcast_ref().is_some_and(JournalError::is_damage);
+    let error = error.context(format!("the journal in {}", data_dir.display()));
+    let failure = Failure::new(Kind::File, error);
+    match is_damaged {
+        true => failure.advise(format!("The disk may be failing. {}", begin_anew(data_dir))),
+        false => failure,
     }
-    failure.advise(format!(
-        "Going on could settle trades twice. Stop any other venue with this key. Unless the whole journal is somewhere, move {} away: \
-         the venue then begins with an empty book, and clients take their positions from the chain.",
+}
+
+/// What is left to do without a whole journal.
+fn begin_anew(data_dir: &Path) -> String {
+    format!(
+        "Unless the whole journal is somewhere, move {} away: the venue then begins with an empty book, and clients take their \
+         positions from the chain.",
         data_dir.display()
-    ))
+    )
 }
 
 /// Gives the journal and its state. Its heights and batches mean something on one shard alone.

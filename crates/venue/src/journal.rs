@@ -39,6 +39,22 @@ pub enum JournalError {
         "the chain has executed {0} more of its batches than the journal has: that has lost its end or is an old copy, or another process uses the account"
     )]
     Behind(u64),
+    /// The journal has no batch, and the chain has executed one that was signed after this venue began.
+    #[error("another process signs batches for this account, and this one has signed none")]
+    Rival,
+}
+
+impl JournalError {
+    /// Whether bytes that were durable have changed, or are gone.
+    #[must_use]
+    pub const fn is_damage(&self) -> bool {
+        matches!(
+            self,
+            Self::Log(WalError::Corrupt { .. } | WalError::MissingSegment { .. })
+                | Self::Contradiction(_)
+                | Self::StateLost
+        )
+    }
 }
 
 /// Writes a venue's records.

@@ -117,6 +117,14 @@ async fn a_venue_settles_while_others_have_all_subscriptions() {
 async fn half_a_journal_is_refused(market: &mut Committee) {
     let journal = market.path("venue/venue-data/journal/0000000000000000.wal");
     let bytes = std::fs::read(&journal).unwrap();
+    let mut damaged = bytes.clone();
+    damaged[bytes.len() / 2] ^= 1;
+    std::fs::write(&journal, damaged).unwrap();
+    let error = started_in_vain(market, 3).await;
+    assert!(error.contains("is corrupt at byte"), "{error}");
+    assert!(error.contains("venue-data away"), "{error}");
+    assert!(error.contains("$QUORATE_ENDPOINT are not used"), "{error}");
+
     std::fs::write(&journal, &bytes[..bytes.len() / 2]).unwrap();
     // It takes a quorum to certify the last heights again.
     (0..3).for_each(|index| market.run(index));
@@ -130,6 +138,7 @@ async fn half_a_journal_is_refused(market: &mut Committee) {
 async fn started_in_vain(market: &Committee, code: i32) -> String {
     let mut venue = quorate(&["venue", "--exit-with-parent", "--config"]);
     venue.arg(market.path("venue/venue.toml"));
+    venue.args(["--endpoint", "unix:unused"]);
     venue.stdin(Stdio::piped()).stdout(Stdio::null());
     let log = market.path("venue/again.txt");
     let mut venue = venue.stderr(File::create(&log).unwrap()).spawn().unwrap();
@@ -183,6 +192,11 @@ fn what_is_void_is_told_apart(market: &Committee, unheard: &str) {
         let went_on = format!("went on above height {}.", shown["error"]["void_above"]);
         assert!(error.contains(&went_on), "{kind}: {error}");
     }
+    let follow = ["certificate", "follow", "--after", unheard];
+    let (shown, error) = run(&follow, "genesis.json", 23);
+    let shown: Value = serde_json::from_slice(&shown).unwrap();
+    let undone = format!("above height {} is void", shown["error"]["void_above"]);
+    assert!(error.contains(&undone), "{error}");
     // What is void is so whatever the beacon anchors, which is away.
     let beacon = Committee::at(market.path("../beacon")).public(0);
     let anchor = ["proof", "verify", &void, "--anchor", &beacon];

@@ -137,13 +137,15 @@ impl Venue {
             .count()
     }
 
-    /// Requires that the last view has no batch beyond the journal's. A journal without any says nothing: it may be a new one of a venue
-    /// that has traded before.
+    /// Requires that the last view has no batch beyond the journal's. One without any may be the new journal of a venue that has traded
+    /// before, unless batches keep coming.
     ///
     /// # Errors
     /// [`JournalError::Behind`]: trades that seem to wait may be settled, so no effects are to be taken any more.
+    /// [`JournalError::Rival`].
     pub fn require_whole_journal(&self) -> Result<(), JournalError> {
         match (self.last_batch, self.executed.checked_sub(1)) {
+            (None, _) if self.earlier.has_rival() => Err(JournalError::Rival),
             (Some(last), Some(executed)) if executed > last => {
                 Err(JournalError::Behind(executed - last))
             }

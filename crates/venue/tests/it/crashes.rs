@@ -216,12 +216,39 @@ fn a_new_journal_matches_nothing_while_a_batch_of_the_lost_one_may_come() {
             assert!(world.carry_out(&late).is_ok());
             world.outlast_batches();
             assert_eq!(buy(&mut world), Err(Refusal::NotReady));
+            world.venue.require_whole_journal().unwrap();
         }
         world.outlast_batches();
         buy(&mut world).unwrap();
         let batch = world.effects().batches.remove(0);
         world.settle(&batch);
         assert_eq!(world.held(ADA), held + 2 + i64::from(comes));
+    }
+}
+
+#[test]
+fn a_new_journal_gives_way_to_a_process_whose_batches_keep_coming() {
+    // The other one has traded before the first view, or has not. Its last batch is too late to be of a lost journal.
+    for has_traded in [true, false] {
+        let mut world = World::new();
+        let mut views = Vec::new();
+        for trades in [has_traded, true, false, true] {
+            if trades {
+                let batch = world.trade().remove(0);
+                world.settle(&batch);
+            } else if !views.is_empty() {
+                world.outlast_batches();
+            }
+            world.end_block();
+            views.push((world.view(), world.now_ms));
+        }
+        world.lose_journal();
+        let gives_way = views.iter().map(|(view, now_ms)| {
+            world.venue.see(view, *now_ms).unwrap();
+            let whole = world.venue.require_whole_journal();
+            matches!(whole, Err(JournalError::Rival))
+        });
+        assert_eq!(gives_way.collect::<Vec<_>>(), [false, false, false, true]);
     }
 }
 
