@@ -72,7 +72,8 @@ pub(crate) async fn run(args: VenueArgs, endpoint: &str, json: bool) -> Result<(
     started
         .with_context(|| format!("{}: log.level", args.config.display()))
         .or_fail(Kind::File)?;
-    if endpoint != ENDPOINT && !config.endpoints.iter().any(|it| it == endpoint) {
+    let is_it = |other: &String| other.trim_end_matches('/') == endpoint.trim_end_matches('/');
+    if endpoint != ENDPOINT && !config.endpoints.iter().any(is_it) {
         let file = args.config.display();
         warn!(
             "--endpoint and $QUORATE_ENDPOINT are not used: a venue asks the `endpoints` of {file}"
@@ -197,7 +198,8 @@ fn cannot_go_on(error: JournalError, data_dir: &Path) -> Failure {
             begin_anew(data_dir)
         )),
         JournalError::Rival => Some(
-            "A batch from here would end that venue. Give this one a `sub` of its own; or stop that one, and name its data_dir here."
+            "A batch from here would end that venue. Stop that one, and name its data_dir here. Or make this a venue of its own, with another \
+             `sub` and data_dir: `quorate tx create-account --sub N` opens its account, and clients grant it lines."
                 .to_owned(),
         ),
         _ => None,
@@ -248,7 +250,8 @@ fn open_journal(
     if recovered.cut_bytes > 0 {
         warn!(
             bytes = recovered.cut_bytes,
-            "a write was cut from the end of the journal: after a crash nobody was told of it; without one the disk has damaged it"
+            "a write was cut from the end of the journal: after a crash nobody was told of it; without one the disk has damaged it: \
+             check that, and have clients look at their orders"
         );
     }
     journal.start(&mut state, unix_millis())?;
