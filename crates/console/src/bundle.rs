@@ -216,7 +216,7 @@ pub async fn vouched(
             "the committee of shard {shard} is that of epoch {epoch}, and the beacon has recorded epoch {recorded}: try again when {who_is_late}"
         );
         let advice = "If that lasts, the shard may be lost, or of another network. With --genesis and no --beacon the file is written now, \
-                      and a genesis file verifies it.";
+                      but may be void: `verify --anchor` tells.";
         return Err(Failure::new(Kind::Endpoint, error).advise(advice.to_owned()));
     }
     Ok(KeySource::Beacon(Box::new(proof)))

@@ -6,7 +6,7 @@ use quorate_node::net::free_address;
 use serde_json::{Value, json};
 
 use crate::committee::{Committee, finished, until};
-use crate::invented::certificates;
+use crate::invented::{certificates, of_epochs};
 
 /// Shard 2 forks in its first term, and the `other` one takes nothing more of it.
 pub(crate) async fn report_fork(root: &Path, beacon: &Committee, other: &Committee) {
@@ -62,8 +62,9 @@ pub(crate) async fn report_fork(root: &Path, beacon: &Committee, other: &Committ
 
 /// What the shares of a chain that stands alone have signed besides its history is found out, though nobody can be told.
 pub(crate) async fn tell_fork(committee: &Committee, endpoint: &str) {
-    let [first, second, next, later] =
-        certificates(&committee.path(""), endpoint, [1, 1, 2, 3]).await;
+    let places = [(0, 1), (0, 1), (0, 2), (0, 3), (1, 1)];
+    let [first, second, next, later, ahead] =
+        of_epochs(&committee.path(""), endpoint, places).await;
     let mut forged: Value = serde_json::from_slice(&std::fs::read(&second).unwrap()).unwrap();
     let other: Value = serde_json::from_slice(&std::fs::read(&later).unwrap()).unwrap();
     forged["signature"] = other["signature"].clone();
@@ -88,6 +89,8 @@ pub(crate) async fn tell_fork(committee: &Committee, endpoint: &str) {
             2,
             "is not above",
         ),
+        (&["follow", "--after", &ahead], 11, "is in epoch 0"),
+        (&["follow", "--after", "/dev/null"], 3, "begins with --from"),
         (&["report", &first, &second], 6, "this chain has forked"),
         (&["report", &next, &first], 6, "this chain has forked"),
         (&["report", &first, &first], 10, "do not contradict"),

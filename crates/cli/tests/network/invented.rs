@@ -42,6 +42,15 @@ pub(crate) async fn certificates<const N: usize>(
     model: &str,
     heights: [u64; N],
 ) -> [String; N] {
+    of_epochs(shard, model, heights.map(|height| (0, height))).await
+}
+
+/// The same, each so many epochs after the first, and at a height.
+pub(crate) async fn of_epochs<const N: usize>(
+    shard: &Path,
+    model: &str,
+    places: [(u64, u64); N],
+) -> [String; N] {
     let genesis = genesis_file::read(&shard.join("genesis.json")).unwrap();
     let sign = signer(shard);
     let show = ["--json", "certificate", "show", "--height", "1"];
@@ -53,8 +62,10 @@ pub(crate) async fn certificates<const N: usize>(
     (header.chain, header.shard) = (genesis.chain_id(), genesis.shard);
     shown["header"]["chain"] = header.chain.to_hex().into();
     shown["header"]["shard"] = header.shard.0.into();
-    let mut number = 0;
-    heights.map(|height| {
+    let (first, mut number) = (header.epoch.0, 0);
+    places.map(|(later, height)| {
+        header.epoch.0 = first + later;
+        shown["header"]["epoch"] = header.epoch.0.into();
         number += 1;
         (header.height, header.state_root) = (Height(height), Hash32([number; 32]));
         shown["header"]["height"] = height.into();

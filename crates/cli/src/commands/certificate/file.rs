@@ -7,20 +7,24 @@ use quorate_console::failure::{Failure, Kind, OrFail};
 use quorate_console::trust::Trust;
 use quorate_files::{FileKind, text};
 use quorate_light::{LightError, VerifiedHeader};
-use quorate_types::{Certificate, Encode, EpochProof, Header, ProofBundle};
+use quorate_types::{Certificate, Encode, EpochProof, Header, Height, ProofBundle};
+use serde_json::Value;
 
 use crate::shown::ShownCertificate;
 
-fn read(file: &Path) -> anyhow::Result<ShownCertificate> {
+fn read(file: &Path) -> Result<Vec<u8>, Failure> {
+    let bytes = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()));
+    bytes.or_fail(Kind::File)
+}
+
+fn parse(file: &Path, bytes: &[u8]) -> anyhow::Result<ShownCertificate> {
     let name = file.display();
-    let unreadable = || format!("cannot read {name}");
-    let bytes = std::fs::read(file).with_context(unreadable)?;
-    if ProofBundle::from_file(&bytes).is_ok() {
+    if ProofBundle::from_file(bytes).is_ok() {
         bail!(
             "{name} is a proof: `quorate proof verify` checks it, and `quorate certificate show --json --height H` gets the certificate of its height"
         );
     }
-    let text = text(&bytes).with_context(unreadable)?;
+    let text = text(bytes).with_context(|| format!("cannot read {name}"))?;
     let certificates = serde_json::Deserializer::from_str(text).into_iter::<ShownCertificate>();
     if certificates.map_while(Result::ok).nth(1).is_some() {
         bail!(
@@ -30,12 +34,16 @@ fn read(file: &Path) -> anyhow::Result<ShownCertificate> {
     }
     serde_json::from_str(text)
         .with_context(|| format!("{name} is not what `quorate certificate show --json` prints"))
-        .map_err(|error| FileKind::Certificate.refusal(&bytes, file, error))
+        .map_err(|error| FileKind::Certificate.refusal(bytes, file, error))
 }
 
 /// A file that agrees with itself. Its signature is not verified.
 pub(super) fn open(file: &Path) -> Result<(ShownCertificate, Certificate), Failure> {
-    let shown = read(file).or_fail(Kind::File)?;
+    consistent(file, &read(file)?)
+}
+
+fn consistent(file: &Path, bytes: &[u8]) -> Result<(ShownCertificate, Certificate), Failure> {
+    let shown = parse(file, bytes).or_fail(Kind::File)?;
     let certificate = shown
         .to_certificate()
         .with_context(|| format!("{}", file.display()))
@@ -59,9 +67,28 @@ pub(super) fn verified(
     verified.map_err(|error| unverified(file, error, trust))
 }
 
-/// The verified header in a file, which must be of this very chain: a beacon's key verifies those of its shards too.
-pub(super) fn own_header(file: &Path, trust: &Trust) -> Result<Header, Failure> {
-    let (shown, certificate) = open(file)?;
+/// With which line a run of `follow --json` has ended.
+pub(super) enum LastLine {
+    /// It is verified, and of this very chain: a beacon's key verifies the certificates of its shards too.
+    Certified(Box<Header>),
+    /// What was printed above this height is void.
+    VoidAbove(Height),
+}
+
+pub(super) fn last_line(file: &Path, trust: &Trust) -> Result<LastLine, Failure> {
+    let bytes = read(file)?;
+    if bytes.trim_ascii().is_empty() {
+        let error = anyhow!(
+            "{} is empty: a first run begins with --from",
+            file.display()
+        );
+        return Err(Failure::new(Kind::File, error));
+    }
+    let line: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+    if let Some(above) = line["error"]["void_above"].as_u64() {
+        return Ok(LastLine::VoidAbove(Height(above)));
+    }
+    let (shown, certificate) = consistent(file, &bytes)?;
     let word = shown.to_word().with_context(|| file.display().to_string());
     let word = word.or_fail(Kind::File)?;
     verified(file, &certificate, word.as_ref(), trust)?;
@@ -70,7 +97,7 @@ pub(super) fn own_header(file: &Path, trust: &Trust) -> Result<Header, Failure> 
         let error = LightError::WrongChain { expected, found };
         return Err(unverified(file, error, trust));
     }
-    Ok(certificate.header)
+    Ok(LastLine::Certified(Box::new(certificate.header)))
 }
 
 fn unverified(file: &Path, error: LightError, trust: &Trust) -> Failure {

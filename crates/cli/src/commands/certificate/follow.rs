@@ -4,6 +4,7 @@ mod chain;
 mod subscription;
 
 use std::ops::ControlFlow;
+use std::path::Path;
 
 use anyhow::anyhow;
 use quorate_console::client::Client;
@@ -18,7 +19,7 @@ use quorate_types::{Header, Height};
 
 use self::chain::Chain;
 use self::subscription::{End, follow};
-use super::file::own_header;
+use super::file::{LastLine, last_line};
 use crate::args::FollowArgs;
 use crate::shown::ShownCertificate;
 
@@ -37,20 +38,14 @@ pub(super) async fn run(args: FollowArgs, endpoint: &str, json: bool) -> Result<
     };
     let mut chain = match &args.after {
         None => Chain::new(&trust, args.from),
-        Some(file) => {
-            let kept = own_header(file, &trust)?;
-            if let Some(to) = args.to.filter(|to| *to <= kept.height) {
-                let (name, height) = (file.display(), kept.height);
-                let error = anyhow!("--to {to} is not above height {height}, which {name} has");
-                return Err(Failure::new(Kind::Usage, error));
-            }
-            let (_, losses) = epoch::losses(&client, &trust).await?;
-            if let Some(above) = losses.void_above(kept.epoch, kept.height) {
-                return Err(told_void(above, Some(kept.height), endpoint, json));
-            }
-            Chain::after(&trust, kept)
-        }
+        Some(file) => Chain::after(&trust, kept(file, &client, &trust, json).await?),
     };
+    if let Some((last, to)) = chain.last().map(|last| last.height).zip(args.to)
+        && to <= last
+    {
+        let error = anyhow!("--to {to} is not above height {last}, which --after names");
+        return Err(Failure::new(Kind::Usage, error));
+    }
     let start = chain.due().map(|height| Start::FromHeight(height.0));
     let mut is_told = false;
     let print = |certificate: &Certificate| {
@@ -74,43 +69,64 @@ pub(super) async fn run(args: FollowArgs, endpoint: &str, json: bool) -> Result<
         Err(End::Taking(failure)) => Err(failure),
         Err(End::Void { above }) => {
             let printed = chain.last().map(|last| last.height);
-            Err(told_void(above, printed, endpoint, json))
+            Err(void(above, printed, endpoint, json))
         }
         Err(End::Refused(status)) => Err(match chain.last() {
             None => client.refused(&status),
-            Some(last) => client.refused(&status).advise(go_on(last.height)),
+            Some(last) => client.refused(&status).advise(go_on(last.height, json)),
         }),
     }
 }
 
-/// The failure for a loss, of which programs get a last line.
-fn told_void(above: Height, printed: Option<Height>, endpoint: &str, json: bool) -> Failure {
-    let (above, failure) = void(above, printed, endpoint);
+/// The header that an earlier run has ended with, unless a loss has made it void.
+async fn kept(file: &Path, client: &Client, trust: &Trust, json: bool) -> Result<Header, Failure> {
+    let kept = match last_line(file, trust)? {
+        LastLine::Certified(header) => *header,
+        LastLine::VoidAbove(above) => {
+            return Err(void(above, None, &file.display().to_string(), json));
+        }
+    };
+    let endpoint = client.endpoint();
+    let (newest, losses) = epoch::losses(client, trust).await?;
+    if let Some(above) = losses.void_above(kept.epoch, kept.height) {
+        return Err(void(above, None, endpoint, json));
+    }
+    // A replaced committee may have that height too, and would seem to have forked.
+    if newest.header.epoch < kept.epoch {
+        let error = anyhow!(
+            "{endpoint} is in epoch {}, and height {} is of epoch {}: ask again, or another validator",
+            newest.header.epoch,
+            kept.height,
+            kept.epoch
+        );
+        return Err(Failure::new(Kind::Incomplete, error));
+    }
+    Ok(kept)
+}
+
+/// The failure for a loss that `source` tells of. Programs get a last line. Whatever is said, the advice skips no height.
+fn void(above: Height, printed: Option<Height>, source: &str, json: bool) -> Failure {
+    let above = printed.map_or(above, |printed| above.min(printed));
     if json {
         let facts = serde_json::json!({ "error": { "void_above": above.0 } });
         // The exit code and the message say what matters more.
         let _ = output::line(true, &facts, |_| String::new());
     }
-    failure
+    let error =
+        anyhow!("the shard was lost, says {source}: what was printed above height {above} is void");
+    Failure::new(Kind::Void, error).advise(format!("Undo that. {}", go_on(above, json)))
 }
 
-/// The last height that stands after a loss, and what to tell. Whatever the endpoint says, the advice skips no height.
-fn void(above: Height, printed: Option<Height>, endpoint: &str) -> (Height, Failure) {
-    let above = printed.map_or(above, |printed| above.min(printed));
-    let error = anyhow!(
-        "the shard was lost, says {endpoint}: what was printed above height {above} is void"
-    );
-    let advice = format!("Undo that. {}", go_on(above));
-    (above, Failure::new(Kind::Void, error).advise(advice))
-}
-
-/// How another run begins for whoever keeps the heights up to this one: with one that it can compare.
-fn go_on(kept: Height) -> String {
-    match kept {
-        Height(0) => "Begin again with --from 1.".to_owned(),
-        _ => format!(
-            "Go on with --from {kept}, at any validator of the chain: that height must come again with the same header. Or have that \
-             checked: --after FILE takes its line of --json."
+/// How another run begins for whoever keeps the heights up to this one.
+fn go_on(kept: Height, json: bool) -> String {
+    match (kept, json) {
+        (Height(0), _) => "Begin again with --from 1.".to_owned(),
+        (_, true) => format!(
+            "Go on at any validator of the chain, with the line of height {kept} as the file of --after."
+        ),
+        (_, false) => format!(
+            "Go on with --from {kept}, at any validator of the chain: that height must come again with the same header. With lines \
+             of --json, --after checks that."
         ),
     }
 }
@@ -132,8 +148,8 @@ mod tests {
             (90, 9, "Go on with --from 9,"),
             (0, 0, "Begin again with --from 1."),
         ] {
-            let (above, failure) = void(Height(said), Some(Height(9)), "it");
-            assert_eq!((above, failure.kind()), (Height(kept), Kind::Void));
+            let failure = void(Height(said), Some(Height(9)), "it", false);
+            assert_eq!(failure.kind(), Kind::Void);
             let told = failure.to_string();
             assert!(told.contains(&format!("above height {kept} is")), "{told}");
             assert!(told.contains(advice), "{told}");
