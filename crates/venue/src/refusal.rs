@@ -2,6 +2,7 @@
 
 use quorate_types::RejectCode;
 
+use crate::limits::BATCH_ROUNDS;
 use crate::message::decimal;
 
 /// Why a request is refused. Codes of the market keep their numbers.
@@ -18,11 +19,14 @@ pub enum Refusal {
         "log in with an order of no lots, for the chain, shard and venue of `hello`, whose nonce is its challenge, signed by the account's owner"
     )]
     BadLogin,
-    /// The venue has not heard from the chain yet, or not for long; or batches of a lost journal may still come.
-    #[error(
-        "the venue does not know the market's state, or waits after a lost journal: try again later"
-    )]
+    /// The venue has not heard from the chain yet, or not for long.
+    #[error("the venue does not know the market's state: try again in a moment")]
     NotReady,
+    /// Batches of a lost journal may still come. For programs it is the same as [`Self::NotReady`].
+    #[error(
+        "the venue has a new journal, and matches nothing until {BATCH_ROUNDS} rounds have passed without an earlier batch: try again in a minute"
+    )]
+    NewJournal,
     /// Too much waits to be certified.
     #[error("too many trades wait for the chain: try again in a moment")]
     Busy,
@@ -81,7 +85,7 @@ impl Refusal {
             Self::Malformed(_) => 1,
             Self::NotLoggedIn => 2,
             Self::BadLogin => 3,
-            Self::NotReady => 4,
+            Self::NotReady | Self::NewJournal => 4,
             Self::Busy => 5,
             Self::Full(_) => 6,
             Self::Nonce { .. } => 7,
@@ -99,7 +103,7 @@ impl Refusal {
             Self::Malformed(_) => "Malformed",
             Self::NotLoggedIn => "NotLoggedIn",
             Self::BadLogin => "BadLogin",
-            Self::NotReady => "NotReady",
+            Self::NotReady | Self::NewJournal => "NotReady",
             Self::Busy => "Busy",
             Self::Full(_) => "Full",
             Self::Nonce { .. } => "Nonce",

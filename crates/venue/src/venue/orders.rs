@@ -67,8 +67,11 @@ impl Venue {
         }
         // The copy's clock stands still, so its price never grows stale.
         let is_old = |(_, seen_ms)| now_ms.saturating_sub(seen_ms) > VIEW_LIFE_MS;
-        if meets && (self.seen.is_none_or(is_old) || self.waits_for_earlier_batches()) {
+        if meets && self.seen.is_none_or(is_old) {
             return Err(Refusal::NotReady);
+        }
+        if meets && self.waits_for_earlier_batches() {
+            return Err(Refusal::NewJournal);
         }
         if meets && self.state.trades_under_way() >= OPEN_FILLS_MAX {
             return Err(Refusal::Busy);

@@ -210,12 +210,12 @@ fn a_new_journal_matches_nothing_while_a_batch_of_the_lost_one_may_come() {
         while world.next().height.0 < late.operation.valid_until_round.0 {
             world.end_block();
             world.see();
-            assert_eq!(buy(&mut world), Err(Refusal::NotReady));
+            assert_eq!(buy(&mut world), Err(Refusal::NewJournal));
         }
         if comes {
             assert!(world.carry_out(&late).is_ok());
             world.outlast_batches();
-            assert_eq!(buy(&mut world), Err(Refusal::NotReady));
+            assert_eq!(buy(&mut world), Err(Refusal::NewJournal));
             world.venue.require_whole_journal().unwrap();
         }
         world.outlast_batches();
