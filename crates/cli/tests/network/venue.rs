@@ -198,9 +198,11 @@ fn what_is_void_is_told_apart(market: &Committee, unheard: &str) {
     let go_on = format!("the line of height {above} as the file of --after");
     assert!(error.contains(&go_on), "{error}");
     // Whoever has not undone that is told again.
-    std::fs::write(&kept, &shown).unwrap();
-    let follow = ["certificate", "follow", "--after", &kept];
-    assert_eq!(run(&follow, "genesis.json", 23).0, shown);
+    for mark in ["", "\u{feff}"] {
+        std::fs::write(&kept, [mark.as_bytes(), &shown].concat()).unwrap();
+        let follow = ["certificate", "follow", "--after", &kept];
+        assert_eq!(run(&follow, "genesis.json", 23).0, shown);
+    }
     // What is void is so whatever the beacon anchors, which is away.
     let beacon = Committee::at(market.path("../beacon")).public(0);
     let anchor = ["proof", "verify", &void, "--anchor", &beacon];

@@ -77,15 +77,16 @@ pub(super) enum LastLine {
 
 pub(super) fn last_line(file: &Path, trust: &Trust) -> Result<LastLine, Failure> {
     let bytes = read(file)?;
-    if bytes.trim_ascii().is_empty() {
+    let line = text(&bytes).map(str::trim).ok();
+    if line == Some("") {
         let error = anyhow!(
             "{} is empty: a first run begins with --from",
             file.display()
         );
         return Err(Failure::new(Kind::File, error));
     }
-    let line: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-    if let Some(above) = line["error"]["void_above"].as_u64() {
+    let line = line.and_then(|line| serde_json::from_str::<Value>(line).ok());
+    if let Some(above) = line.and_then(|line| line["error"]["void_above"].as_u64()) {
         return Ok(LastLine::VoidAbove(Height(above)));
     }
     let (shown, certificate) = consistent(file, &bytes)?;
