@@ -206,7 +206,10 @@ fn cannot_go_on(error: JournalError, data_dir: &Path) -> Failure {
     };
     let error = anyhow::Error::from(error).context("the venue cannot go on");
     let failure = Failure::new(Kind::ValidatorEnded, error);
-    advice.into_iter().fold(failure, Failure::advise)
+    match advice {
+        Some(advice) => failure.advise(advice),
+        None => failure,
+    }
 }
 
 fn cannot_open(error: anyhow::Error, data_dir: &Path) -> Failure {
