@@ -339,3 +339,20 @@ async fn listen_to_clients(listener: TcpListener, house: House) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_damaged_journal_is_to_be_moved_away() {
+        let data_dir = Path::new("book");
+        let damaged = cannot_open(JournalError::StateLost.into(), data_dir).to_string();
+        assert!(damaged.contains("move book away"), "{damaged}");
+        let closed = cannot_open(anyhow!("permission denied"), data_dir).to_string();
+        assert!(!closed.contains("move"), "{closed}");
+        let second = cannot_go_on(JournalError::Rival, data_dir).to_string();
+        assert!(second.contains("with another `sub`"), "{second}");
+        assert!(!second.contains("move"), "{second}");
+    }
+}

@@ -185,7 +185,7 @@ impl Desk {
         if !entries.any(|(key, _)| *key == EntryKey::Account(account)) {
             warn!(
                 %account,
-                "the venue has no account on the market: `quorate tx create-account` opens it, if this is the right key"
+                "the venue has no account on the market: `quorate tx create-account --sub N` opens it, if `keystore` and `sub` are right"
             );
         }
     }

@@ -231,7 +231,9 @@ fn read(method: &str, value: Value) -> Result<Request, Refusal> {
         }
         "cancel" => {
             let params: CancelParams = params(value, "params: account, order")?;
-            let order = array(&params.order).map(Hash32).ok_or(Refusal::NoOrder)?;
+            // Whoever is told that there is no such order believes that it rests no more.
+            let expected = Refusal::Malformed("order: an order's id, 64 hexadecimal digits");
+            let order = array(&params.order).map(Hash32).ok_or(expected)?;
             Request::Cancel(account(&params.account)?, order)
         }
         "cancel_all" => {

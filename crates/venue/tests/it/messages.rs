@@ -1,6 +1,6 @@
 //! What clients and venue say to each other.
 
-use quorate_types::InstrumentId;
+use quorate_types::{Encode, InstrumentId};
 use quorate_venue::message::{Answer, Call, Channel, FillShown, PlacedShown, Request, Stage, tell};
 use quorate_venue::{Manner, Refusal};
 use serde_json::{Value, json};
@@ -32,8 +32,11 @@ fn requests_are_read_as_they_were_written_and_others_say_what_is_wrong() {
         let call = Call::read(&request.write(id));
         assert_eq!((call.id, call.request), (json!(id), Ok(request)));
     }
+    let cancel = |order: String| json!({"id": 1, "method": "cancel", "params": {"account": ada.to_hex(), "order": order}});
     for wrong in [
         "",
+        &cancel(format!("0x{}", order.id().to_hex())).to_string(),
+        &cancel(hex::encode(signed.to_bytes())).to_string(),
         "[]",
         r#"{"id": 1}"#,
         r#"{"id": 1, "method": "buy"}"#,
