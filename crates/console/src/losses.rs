@@ -182,8 +182,8 @@ pub fn remind(shard: ShardId, has_beacon: bool) {
     // Only a beacon gives a chain another committee, and never to its own.
     if has_beacon && shard != ShardId::BEACON {
         tell!(
-            "note: a loss of shard {shard} can make this void. --losses asks whether one has, and --anchor with the URL of a validator \
-             of the beacon rules it out; both take that shard's --endpoint, and no --group-key"
+            "note: a loss of shard {shard} can make this void. `verify --losses` asks whether one has, and `verify --anchor` with the URL \
+             of a validator of the beacon rules it out; both take that shard's --endpoint, and no --group-key"
         );
     }
 }

@@ -226,6 +226,12 @@ impl Trust {
         Some([self.key.shard(), *other].map(chain_name))
     }
 
+    /// The shards of its network, without the beacon. None are known without a genesis.
+    pub fn shards(&self) -> impl Iterator<Item = ShardId> {
+        let chains = self.network.iter().map(|(_, shard)| *shard);
+        chains.filter(|shard| *shard != ShardId::BEACON)
+    }
+
     /// For people: why the key of a certificate is believed, which came with a beacon's word for it or without.
     pub fn whose_key(&self, is_vouched: bool) -> String {
         let source = &self.source;

@@ -56,21 +56,37 @@ async fn get(subject: ProofSubject, endpoint: &str, json: bool) -> Result<(), Fa
         warn_if_behind(&client).await?;
     }
     let fetched = fetch(&client, asked, height, &args).await;
-    let (bytes, verified, source) = fetched.map_err(|failure| args.beacon_key.doubted(failure))?;
+    let Fetched {
+        bytes,
+        verified,
+        source,
+        has_beacon,
+    } = fetched.map_err(|failure| args.beacon_key.doubted(failure))?;
     print(&args.out, bytes, &verified, source, None, json)?;
     if let Claim::NoAccount { id, .. } = verified.claim() {
         hint_if_key(*id);
     }
+    remind(verified.head().head().shard, has_beacon);
     Ok(())
 }
 
-/// Fetches a proof, verifies it and writes it to a file. Gives its length, what it proves, and whose word the key is.
+/// A file that was written.
+pub(crate) struct Fetched {
+    bytes: usize,
+    verified: VerifiedBundle,
+    /// For people: whose word the key is.
+    source: String,
+    /// Whether its chain is known to be of a network with a beacon.
+    has_beacon: bool,
+}
+
+/// Fetches a proof, verifies it and writes it to a file.
 pub(crate) async fn fetch(
     client: &Client,
     asked: Option<Subject>,
     height: Option<Height>,
     args: &ProofGetArgs,
-) -> Result<(usize, VerifiedBundle, String), Failure> {
+) -> Result<Fetched, Failure> {
     let genesis = args.trust.genesis.as_deref();
     let pinned = args.beacon_key.trusted(genesis)?;
     let request = GetProofRequest {
@@ -93,7 +109,10 @@ pub(crate) async fn fetch(
         }
     }
     let Verdict {
-        verified, source, ..
+        verified,
+        source,
+        has_beacon,
+        ..
     } = match (pinned, genesis) {
         (Some(beacon), _) => Verdict::under(Trust::of_beacon(beacon, GIVEN.into())?, &bytes),
         (None, Some(path)) => verify_under(path, &bytes)?.warned(),
@@ -112,7 +131,12 @@ pub(crate) async fn fetch(
         return Err(Failure::new(Kind::Unverified, error));
     }
     write_file(&args.out, &bytes, Audience::Everybody, Existing::Keep).or_fail(Kind::File)?;
-    Ok((bytes.len(), verified, source))
+    Ok(Fetched {
+        bytes: bytes.len(),
+        verified,
+        source,
+        has_beacon,
+    })
 }
 
 /// What the answer of `--beacon` is verified under.

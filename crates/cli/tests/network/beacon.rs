@@ -208,6 +208,7 @@ async fn operators_change_the_register_and_its_key_proves_every_shard() {
     let got = finished(&[&get[..], &from].concat());
     let story = String::from_utf8_lossy(&got.stderr);
     assert!(got.status.success(), "{story}");
+    assert!(story.contains("a loss of shard 1 can make"), "{story}");
 
     let read = std::fs::read_to_string(beacon.path("genesis.json")).unwrap();
     let read: Value = serde_json::from_str(&read).unwrap();

@@ -17,12 +17,19 @@ fn pay(one: &Shard, two: &Shard, by: usize) -> Output {
 }
 
 fn payment(one: &Shard, two: &Shard, by: usize) -> Command {
+    let mut command = transfer(one, two, by);
+    command.args(["--to-shard", "2", "--follow", &two.committee.public(3)]);
+    command
+}
+
+/// It does not say yet on which shard the account is.
+fn transfer(one: &Shard, two: &Shard, by: usize) -> Command {
     let (genesis, to) = (one.genesis_file(), two.account().to_string());
     let (key, passphrase) = (
         one.committee.path("accounts/0.json").display().to_string(),
         one.committee.path("passphrase").display().to_string(),
     );
-    let (url, follow) = (one.committee.public(by), two.committee.public(3));
+    let url = one.committee.public(by);
     let mut command = quorate(&[
         "--json",
         "--endpoint",
@@ -39,10 +46,6 @@ fn payment(one: &Shard, two: &Shard, by: usize) -> Command {
         &to,
         "--amount",
         "1000",
-        "--to-shard",
-        "2",
-        "--follow",
-        &follow,
     ]);
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command
@@ -112,6 +115,16 @@ async fn money_crosses_whoever_is_killed() {
     let posted = payment(&one, &two, 0).arg("--post").output().unwrap();
     let story = String::from_utf8_lossy(&posted.stderr);
     assert!(story.contains("has no market"), "{story}");
+    let astray = transfer(&one, &two, 0)
+        .arg("--to-shard=3")
+        .output()
+        .unwrap();
+    let story = String::from_utf8_lossy(&astray.stderr);
+    assert_eq!(astray.status.code(), Some(10), "{story}");
+    assert!(
+        story.contains("no shard 3: its shards are 1 to 2"),
+        "{story}"
+    );
 
     let genesis = one.genesis_file();
     two.require_told_apart(1, (&genesis, 1));
@@ -232,7 +245,10 @@ async fn money_crosses_whoever_is_killed() {
         &proof,
     ];
     let got = finished(&[&get[..], &["--genesis", &two_genesis]].concat());
-    assert!(got.status.success() && got.stderr.is_empty(), "{got:?}");
+    let story = String::from_utf8_lossy(&got.stderr);
+    assert!(got.status.success(), "{story}");
+    let told: Vec<&str> = story.lines().collect();
+    std::assert_matches!(told[..], [only] if only.starts_with("note: a loss of shard 2"));
     let verify = ["--json", "proof", "verify", &proof, "--genesis", &genesis];
     let verified = finished(&verify);
     std::fs::remove_file(&proof).unwrap();

@@ -61,6 +61,12 @@ pub(super) async fn explain(
                 "shard {destination} is the payer's own: leave --to-shard out"
             ));
         }
+        Body::Send { destination, .. } if is_rejected_with(&failure, RejectCode::NoShard) => {
+            let known = trust.shards().last();
+            let known = known.map(|last| format!(": its shards are 1 to {last}"));
+            let known = known.unwrap_or_default();
+            return failure.context(format!("the network has no shard {destination}{known}"));
+        }
         Body::Send { post: true, .. } if is_rejected_with(&failure, RejectCode::BadEncoding) => {
             return failure
                 .context("this network has no market, or lives under rules 1: leave --post out");
