@@ -40,6 +40,10 @@ resources:
   limits:
     memory: 8Gi
 
+# A PriorityClass of yours, so that no other pod takes the validator's place on its node.
+priorityClassName: ""
+# Such as cluster-autoscaler.kubernetes.io/safe-to-evict: "false". They may replace the chart's own, which are for Prometheus.
+podAnnotations: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}

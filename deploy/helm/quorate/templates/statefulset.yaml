@@ -11,9 +11,8 @@ spec:
   template:
     metadata:
       labels: {{- include "quorate.labels" . | nindent 8 }}
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "7103"
+      {{- $own := dict "prometheus.io/scrape" "true" "prometheus.io/port" "7103" }}
+      annotations: {{- mergeOverwrite $own (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       # Environment variables of other services are of no use here.
@@ -89,6 +88,9 @@ spec:
                 path: quorate-passphrase
         - name: tmp
           emptyDir: {}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
