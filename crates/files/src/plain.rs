@@ -149,6 +149,10 @@ fn write_whole<T, E: From<WriteError>>(
         path: path.to_owned(),
         source,
     };
+    if path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/") {
+        let why = "that names a directory: add the file's name";
+        return Err(failed(io::Error::new(io::ErrorKind::IsADirectory, why)).into());
+    }
     let directory = match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         _ => Path::new("."),
@@ -228,6 +232,16 @@ mod tests {
             said,
             format!("cannot write {name}/a: there is no directory {name}")
         );
+    }
+
+    #[test]
+    fn nobody_is_told_to_move_a_directory_away() {
+        let directory = tempfile::tempdir().unwrap();
+        for path in [directory.path(), &directory.path().join("new/")] {
+            let written = write_file(path, b"", Audience::Owner, Existing::Keep);
+            let said = written.unwrap_err().to_string();
+            assert!(said.ends_with("add the file's name"), "{said}");
+        }
     }
 
     #[test]

@@ -284,17 +284,19 @@ impl Source<'_> {
     }
 
     fn head(&mut self, genesis: &Genesis) -> Result<Head, DatabaseError> {
+        let mut bytes = [0; HEAD_BYTES];
+        let is_read = match self.fill(&mut bytes) {
+            Err(error @ DatabaseError::Io { .. }) => return Err(error),
+            read => read.is_ok(),
+        };
         let not_export = || DatabaseError::NotExport {
             path: self.path.to_owned(),
         };
-        let mut bytes = [0; HEAD_BYTES];
-        let is_read = self.reader.read_exact(&mut bytes).is_ok();
         let is_vouched = bytes[..8] == MAGIC_VOUCHED;
         if !is_read || (bytes[..8] != MAGIC && !is_vouched) {
             return Err(not_export());
         }
         self.hash.update(bytes);
-        self.offset = HEAD_BYTES as u64;
         let mut reader = Reader::new(&bytes[8..]);
         let mut decode = || -> Result<_, CodecError> {
             let chain = ChainId::decode(&mut reader)?;
