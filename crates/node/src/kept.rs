@@ -156,6 +156,11 @@ impl Kept {
         here.any(|(_, key)| key == PublicKey::Share(*wanted))
     }
 
+    /// Whether any is.
+    pub(crate) fn has_shares(&self) -> bool {
+        !list(&self.directory, SHARE).is_empty()
+    }
+
     /// Destroys the shares that the validator has run with, but this one, and what opened those of epochs up to the present one.
     #[inline]
     pub(crate) fn forget_used(
@@ -280,6 +285,13 @@ pub(crate) fn shares(data_dir: &Path) -> Vec<PathBuf> {
     let founding = own.join(FOUNDING);
     let shares = [own, founding].map(|directory| list(&directory, SHARE));
     shares.into_iter().flatten().map(|(path, _)| path).collect()
+}
+
+/// Those of them that it has never run with.
+pub(crate) fn unused_shares(data_dir: &Path) -> Vec<PathBuf> {
+    let mut shares = shares(data_dir);
+    shares.retain(|share| !started::has_mark(share));
+    shares
 }
 
 /// All key stores that a validator has made for itself, whether they open or not.

@@ -23,6 +23,6 @@ pub mod time;
 
 pub use runtime::{
     Addresses, DirectoryInUse, DirectoryLock, Node, NodeError, Ports, RivalError, SEAT_TAKEN,
-    Stage, StartOptions, complete_peers, sitting, turned_at, two_faced,
+    Stage, StartOptions, TwoFaced, complete_peers, sitting, turned_at, two_faced,
 };
 pub use runtime::{access, database};

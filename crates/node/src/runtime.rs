@@ -76,7 +76,7 @@ pub(crate) use self::store::lacks_log;
 pub use addresses::complete_peers;
 pub use directory_lock::{DirectoryInUse, DirectoryLock};
 pub use error::NodeError;
-pub use evidence::two_faced;
+pub use evidence::{TwoFaced, two_faced};
 pub use newcomer::SEAT_TAKEN;
 pub use ports::Ports;
 pub use rival::RivalError;

@@ -109,6 +109,13 @@ pub fn has_sat(config: &Config, genesis: &Genesis, identity: &IdentityKey) -> bo
         || kept::owner(&config.data_dir).is_ok_and(|owner| owner == Some(identity.to_hex()))
 }
 
+/// Whether `share_keystore` is one that the validator has made for a committee, and has not run with yet.
+#[must_use]
+#[inline]
+pub fn is_to_serve(config: &Config) -> bool {
+    kept::unused_shares(&config.data_dir).contains(&config.share_keystore)
+}
+
 /// The validator's key in the committee that sits, as far as the data directory knows.
 #[inline]
 fn sitting(config: &Config) -> Option<ThresholdKey> {

@@ -137,7 +137,39 @@ fn a_newcomer_to_a_network_names_its_shard_and_the_beacon() {
     }
     assert!(!doctor.out.contains("warn  config"), "{}", doctor.out);
     assert!(doctor.out.contains("Name several"), "{}", doctor.out);
+    a_share_that_is_to_serve_is_kept(&desk, &config);
     slips_are_warned_of(&desk, config);
+}
+
+/// An heir's store knows the first committee alone.
+fn a_share_that_is_to_serve_is_kept(desk: &Desk, config: &Config) {
+    let keys = config.data_dir.join("keys");
+    std::fs::create_dir_all(keys.join("founding")).unwrap();
+    let identity = desk
+        .run(&["--json", "keys", "show", "eve/identity.json"])
+        .json();
+    std::fs::write(keys.join("owner"), identity["public_key"].as_str().unwrap()).unwrap();
+    for file in std::fs::read_dir(desk.path("net/shard-2/validator-0/key")).unwrap() {
+        let file = file.unwrap();
+        let name = match file.file_name().into_string().unwrap() {
+            name if name == "share.json" => "share-0.json".to_owned(),
+            name if name.ends_with(".sealing") => name,
+            _ => continue,
+        };
+        std::fs::copy(file.path(), keys.join("founding").join(name)).unwrap();
+    }
+    let doctor = || desk.run(&["doctor", "--config", "eve/validator.toml"]).out;
+    let said = doctor();
+    assert!(
+        said.contains("takes its seat") && !said.contains("erase it"),
+        "{said}"
+    );
+    std::fs::write(keys.join("founding/share-0.json.started"), "").unwrap();
+    let said = doctor();
+    assert!(
+        said.contains("if that share has served, erase it"),
+        "{said}"
+    );
 }
 
 fn slips_are_warned_of(desk: &Desk, mut config: Config) {

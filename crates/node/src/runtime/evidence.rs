@@ -4,6 +4,7 @@
 //! first [`EACH_MAX`] about each member are kept; all are counted. A member is an index, which somebody else may have after a turn of the
 //! committee: what first convicts an identity is always kept.
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::Path;
 
@@ -147,26 +148,38 @@ impl<F: DiskFile> EvidenceFile<F> {
     }
 }
 
-/// Who has signed two blocks of one round, as the file in a data directory proves. Changes nothing.
+/// Who has signed two blocks of one round.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct TwoFaced {
+    /// Those whom a line convicts by itself.
+    pub proved: Vec<IdentityKey>,
+    /// The seats that lines without signatures name, as 0.1.0 writes them. Somebody else may have such a seat after a turn.
+    pub named: BTreeSet<u16>,
+}
+
+/// What the file in a data directory says of that. Changes nothing.
 ///
 /// # Errors
 /// The file is there, and cannot be read.
-pub fn two_faced(data_dir: &Path) -> std::io::Result<Vec<IdentityKey>> {
+pub fn two_faced(data_dir: &Path) -> std::io::Result<TwoFaced> {
+    let mut found = TwoFaced::default();
     let bytes = match std::fs::read(data_dir.join(EVIDENCE_FILE)) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(found),
         read => read?,
     };
-    let mut convicted = Vec::new();
     for line in bytes.split(|byte| *byte == b'\n') {
         let line: Value = serde_json::from_slice(line).unwrap_or_default();
-        if let Some(found) = Conviction::from_json(&line["signed"])
-            && !convicted.contains(&found.identity)
-            && found.is_contradiction()
+        if line["signed"].is_null() && line["kind"] == KINDS[0] {
+            let seat = line["author"].as_u64().map(u16::try_from);
+            found.named.extend(seat.and_then(Result::ok));
+        } else if let Some(conviction) = Conviction::from_json(&line["signed"])
+            && !found.proved.contains(&conviction.identity)
+            && conviction.is_contradiction()
         {
-            convicted.push(found.identity);
+            found.proved.push(conviction.identity);
         }
     }
-    Ok(convicted)
+    Ok(found)
 }
 
 /// Whether there is one of this identity for an offence of this kind.
@@ -247,6 +260,18 @@ mod tests {
     fn rounds(disk: &MemoryDisk) -> Vec<u64> {
         let lines = lines(disk).into_iter();
         lines.filter_map(|line| line["round"].as_u64()).collect()
+    }
+
+    #[test]
+    fn a_line_without_signatures_names_a_seat_and_convicts_nobody() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let lines = [
+            r#"{"author":2,"first":"14fa","kind":"equivocation","round":2081,"second":"f0fb"}"#,
+            r#"{"author":3,"kind":"bad_coin_share","round":7}"#,
+        ];
+        std::fs::write(directory.path().join(EVIDENCE_FILE), lines.join("\n")).expect("room");
+        let found = two_faced(directory.path()).expect("a file");
+        assert_eq!((found.proved, found.named), (vec![], [2].into()));
     }
 
     #[test]

@@ -295,7 +295,7 @@ fn outside(
         .into_iter()
         .flatten()
         .any(|share| seat::is_taken(share) || is_for_later(share, (genesis, committee), identity));
-    found.push(if comes || awaits_share {
+    found.push(if comes || awaits_share || share::is_to_serve(config) {
         let when = match genesis.is_drawn() {
             true => "when the beacon draws it; `quorate validator list` shows whether it is registered",
             false => "in the next one that names it",

@@ -142,7 +142,7 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         found.push(Finding::ok("listeners", says));
     }
     if runs && database::in_use_unlocked(&config.data_dir) {
-        let says = "the validator runs 0.1.0, which is left behind at a turn to later rules: start it with this program (docs/upgrading.md)";
+        let says = "the validator runs 0.1.0, which cannot say whether it is ready, and is left behind at a turn to later rules: start it with this program (docs/upgrading.md)";
         found.push(Finding::warn("program", says));
     }
     process
