@@ -6,7 +6,7 @@ use quorate_rpc::beacon::v1::{
     BeaconOperator, BeaconShard, BeaconValidator, GetBeaconResponse, StoppedShard, TurnPhase,
 };
 use quorate_rpc::types::v1;
-use quorate_rpc::{ConvertError, OUTCOME_BYTES_MAX, fixed_bytes, reject_code_of};
+use quorate_rpc::{ConvertError, HEIRS_SHARDS_MAX, OUTCOME_BYTES_MAX, fixed_bytes, reject_code_of};
 use quorate_types::limits::{MARKET_CHANGES_MAX, SHARDS_MAX, VALIDATORS_MAX};
 use quorate_types::{
     Account, AccountId, AssetId, BalanceDelta, BlockId, BlockRef, Bucket, Certificate, ChainId,
@@ -223,7 +223,12 @@ fn clients_can_take_the_largest_answers() {
         next_epoch: Some(u64::MAX),
         has_next_key: true,
         newcomers: (0..NextCommittee::MEMBERS_MAX.into()).collect(),
+        heirs: Vec::new(),
     };
+    let mut shards = vec![shard; SHARDS_MAX as usize];
+    for shard in &mut shards[..HEIRS_SHARDS_MAX] {
+        shard.heirs = shard.drawn.clone();
+    }
     let validator = BeaconValidator {
         identity: key(),
         operator: key(),
@@ -242,7 +247,7 @@ fn clients_can_take_the_largest_answers() {
         phase: TurnPhase::Drawn.into(),
         record: vec![255; ShardKey::LENGTH * (SHARDS_MAX as usize + 1)].into(),
         certificate: Some((&certificate).into()),
-        shards: vec![shard; SHARDS_MAX as usize],
+        shards,
         validators: vec![validator; VALIDATORS_MAX as usize],
         operators: vec![operator; VALIDATORS_MAX as usize],
         ejected: vec![key(); VALIDATORS_MAX as usize],

@@ -319,6 +319,14 @@ impl Beacon {
         })
     }
 
+    /// The committee that the record names for a shard that was lost, until a certificate of it is anchored.
+    #[must_use]
+    pub fn heirs(&self, shard: ShardId) -> Option<&Committee> {
+        let state = self.shard(shard).ok()?;
+        let Term { committee, key } = &state.term;
+        (state.is_refounded() && state.anchor.height < key.first).then_some(committee)
+    }
+
     /// How it is with a shard that has stopped: none if it has not.
     #[must_use]
     pub fn stopped(&self, shard: ShardId) -> Option<Standstill> {
@@ -368,10 +376,14 @@ impl Shard {
         };
         let ended = self.ended.as_ref()?;
         // What is above the height where another committee goes on in a lost shard never happened.
-        let is_refounded = self.term.committee.start() != TermStart::default();
-        let is_void = is_refounded && header.height > ended.last;
+        let is_void = self.is_refounded() && header.height > ended.last;
         let is_it = ended.term.key.epoch == epoch && ended.header.is_none();
         (is_it && never_began && !is_void).then_some(&ended.term)
+    }
+
+    /// Whether its term follows a loss: of no other does the beacon know where it begins.
+    fn is_refounded(&self) -> bool {
+        self.term.committee.start() != TermStart::default()
     }
 
     /// What others are told of a shard that has stopped.

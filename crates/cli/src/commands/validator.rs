@@ -16,7 +16,7 @@ use quorate_files::keystore::{Keystore, Passphrase};
 use quorate_node::random;
 use quorate_rpc::beacon::v1::{GetBeaconResponse, TurnPhase};
 use serde::Serialize;
-use stopped::StoppedShard;
+use stopped::{Heirs, StoppedShard};
 
 use crate::args::{ValidatorCommand, ValidatorJoinArgs, ValidatorLeaveArgs};
 
@@ -48,6 +48,7 @@ struct Listed {
     ejected: Vec<String>,
     /// Shards that others take nothing more of, until they have another key.
     stopped: Vec<StoppedShard>,
+    heirs: Vec<Heirs>,
 }
 
 #[derive(Serialize)]
@@ -88,6 +89,7 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
         validators: validators.collect(),
         ejected: told.ejected.iter().map(hex::encode).collect(),
         stopped: told.shards.iter().filter_map(StoppedShard::of).collect(),
+        heirs: told.shards.iter().filter_map(Heirs::of).collect(),
     };
     output::print(json, &listed, |listed| {
         let rows = listed.validators.iter().map(|validator| {
@@ -115,7 +117,9 @@ async fn list(genesis: &Path, endpoint: &str, json: bool) -> Result<(), Failure>
             .collect();
         let stopped = listed.stopped.iter();
         let stopped: String = stopped.map(|it| format!("{}\n", it.text())).collect();
-        format!("{}{table}\n{awaited}{ejected}{stopped}", output::list(head))
+        let heirs: String = listed.heirs.iter().map(Heirs::text).collect();
+        let head = output::list(head);
+        format!("{head}{table}\n{awaited}{ejected}{stopped}{heirs}")
     })?;
     Ok(())
 }

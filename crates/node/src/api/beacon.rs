@@ -1,18 +1,19 @@
 //! `quorate.beacon.v1`.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use quorate_beacon::{Beacon, DrawnSeats, Phase, SHARDS_MAX};
 use quorate_ledger::duties::Pieces;
 use quorate_ledger::duties::vacant::OfShard;
-use quorate_rpc::Fault;
 use quorate_rpc::beacon::v1::beacon_service_server::{BeaconService, BeaconServiceServer};
 use quorate_rpc::beacon::v1::{
     BeaconOperator, BeaconShard, BeaconValidator, GetBeaconRequest, GetBeaconResponse,
     GetDrawnSeatsRequest, GetDrawnSeatsResponse, GetPieceRequest, GetPieceResponse, GetStopRequest,
     GetStopResponse, StoppedShard, TurnPhase,
 };
+use quorate_rpc::{Fault, HEIRS_SHARDS_MAX};
 use quorate_types::{Decode, Encode, IdentityKey, ShardId, Stop, StopProof};
 use tonic::{Request, Response};
 
@@ -114,6 +115,11 @@ fn describe(beacon: &Beacon) -> GetBeaconResponse {
         Phase::Drawn => TurnPhase::Drawn,
     };
     let shards = (1..=parameters.shards).map(ShardId);
+    let heirs = shards.clone().filter_map(|shard| {
+        let members = beacon.heirs(shard)?.members().iter();
+        Some((shard, members.map(|it| key(&it.identity)).collect()))
+    });
+    let mut heirs: BTreeMap<_, _> = heirs.take(HEIRS_SHARDS_MAX).collect();
     let validators = beacon.validators();
     let operators = parameters.rules.operators.iter();
     GetBeaconResponse {
@@ -128,6 +134,7 @@ fn describe(beacon: &Beacon) -> GetBeaconResponse {
                 anchored_height: beacon.anchored(shard).map(|height| height.0),
                 drawn: beacon.drawn_for(shard).iter().map(key).collect(),
                 newcomers: beacon.newcomers(shard),
+                heirs: heirs.remove(&shard).unwrap_or_default(),
                 ready: beacon.successor(shard).is_some(),
                 forked: beacon.is_forked(shard),
                 next_epoch: beacon.seats(shard).map(|seats| seats.epoch.0),

@@ -37,6 +37,10 @@ pub(super) const PAUSE: Duration = Duration::from_secs(2);
 pub(super) const GOES_ON: &str =
     "this shard was lost, and goes on above this height with another committee";
 
+/// What is said from the record on, until the committee that it names has begun.
+const HEIR: &str = "the beacon's record names this validator for the lost shard, and it waits for a peer with the shard's state. If that \
+                    lasts, list a survivor under `peers`";
+
 /// Somebody who may come to sit in a lost shard.
 pub(crate) struct Founder {
     draws: Draws,
@@ -113,35 +117,50 @@ impl Founder {
         &self,
     ) -> Result<Option<&'static str>, Box<dyn std::error::Error + Send + Sync>> {
         let (told, beacon) = self.draws.once(self.looks).await?;
-        let Some(seats) = told.seats.filter(|seats| seats.is_vacant) else {
-            return Ok(None);
+        let story = match told.seats.filter(|seats| seats.is_vacant) {
+            Some(seats) => Some(self.apply(beacon, &seats, told.height).await?),
+            None => None,
         };
+        // It may be drawn again meanwhile, for a committee that is named only if this one is given up.
+        let is_heir = self.kept.has_shares() && self.is_heir(beacon).await;
+        Ok(if is_heir { Some(HEIR) } else { story })
+    }
+
+    /// By one validator's word, which is good enough for what people are told.
+    async fn is_heir(&self, beacon: &Remote) -> bool {
+        let own = self.identity.public();
+        let shards = beacon.beacon().await.unwrap_or_default().shards;
+        let shard = shards.iter().find(|it| it.shard == self.shard.0);
+        shard.is_some_and(|shard| shard.heirs.iter().any(|heir| heir[..] == own.0))
+    }
+
+    /// Takes the next step towards a vacant seat.
+    async fn apply(
+        &self,
+        beacon: &Remote,
+        seats: &DrawnSeats,
+        height: Height,
+    ) -> Result<&'static str, Box<dyn std::error::Error + Send + Sync>> {
         let own = self.identity.public();
         if seats.members.binary_search(&own).is_err() {
-            return Ok(Some(
-                "this shard is lost, and the beacon has drawn others for it",
-            ));
+            return Ok("this shard is lost, and the beacon has drawn others for it");
         }
         let Some(ceremony) = beacon.piece(self.shard, piece::CEREMONY).await? else {
-            return self.enrol(beacon, &seats, told.height).await.map(Some);
+            return self.enrol(beacon, seats, height).await;
         };
         let ceremony = Ceremony::from_bytes(&ceremony)?;
         let Some(me) = ceremony.index_of(&own) else {
-            return Ok(Some("this shard is lost, and others were there sooner"));
+            return Ok("this shard is lost, and others were there sooner");
         };
         let Some(made) = &ceremony.made else {
-            return Ok(Some(
-                "this shard is lost: the beacon's members make a key for those who go on",
-            ));
+            return Ok("this shard is lost: the beacon's members make a key for those who go on");
         };
         let said = ceremony.ready.iter().any(|holder| holder.member == me);
         let own = made.keys.shares.get(me.position());
         // The dealings are megabytes, which the others may still be fetching.
         if !(said && own.is_some_and(|own| self.kept.has_share(own))) {
             let Some((share, message)) = self.share(beacon, &ceremony, made, me).await? else {
-                return Ok(Some(
-                    "the dealings on the beacon's log give this validator no share",
-                ));
+                return Ok("the dealings on the beacon's log give this validator no share");
             };
             let ready = Ready {
                 ceremony: ceremony.id,
@@ -151,9 +170,7 @@ impl Founder {
             let held = Duty::Held { member: me, ready };
             beacon.submit(held.to_bytes()).await?;
         }
-        Ok(Some(
-            "this shard is lost; this validator has its share, and waits for the beacon's record and for a peer with the shard's state",
-        ))
+        Ok("this shard is lost; this validator has its share, and waits for the beacon's record")
     }
 
     async fn enrol(

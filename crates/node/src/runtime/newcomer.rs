@@ -142,7 +142,7 @@ impl<'a> Newcomer<'a> {
                 let has_room = self.told.len() < REASONS_MAX * self.channels.len();
                 if has_room && !self.told.contains(&story) {
                     self.told.push(story.clone());
-                    if self.is_confirmed {
+                    if self.is_confirmed || shown.is_shard_lost() {
                         shown.tell(&story);
                     } else {
                         shown.warn(&format!("{story}; {WHERE}"));

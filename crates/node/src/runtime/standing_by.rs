@@ -111,6 +111,12 @@ impl StandingBy {
         self.change(|stories| stories.lost_shard = story);
     }
 
+    /// Whether that is what people are told.
+    pub(crate) fn is_shard_lost(&self) -> bool {
+        let stories = self.stories.lock().unwrap_or_else(PoisonError::into_inner);
+        stories.lost_shard.is_some()
+    }
+
     /// What this validator has of a shard that was lost, if anything.
     pub(crate) fn tell_of_survivor(&self, story: Option<&'static str>) {
         self.change(|stories| stories.survivor = story);

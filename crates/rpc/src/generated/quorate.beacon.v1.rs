@@ -118,6 +118,10 @@ pub struct BeaconShard {
     /// Who of `drawn` does not sit yet, by places in that list, ascending from 0.
     #[prost(uint32, repeated, tag = "10")]
     pub newcomers: ::prost::alloc::vec::Vec<u32>,
+    /// Identities of the committee that the record names after a loss, 32 bytes each, by seat; none once a certificate of it is anchored.
+    /// Only of the first 16 shards that have any.
+    #[prost(bytes = "bytes", repeated, tag = "11")]
+    pub heirs: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 /// A shard that others take nothing more of, until it has another key.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

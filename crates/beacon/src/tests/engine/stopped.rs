@@ -158,6 +158,7 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     // Whoever can still be reached has an epoch to come back.
     turn(&mut walk, 7);
     assert_eq!(walk.beacon.committee(SHARD), Some(&sitting));
+    assert_eq!(walk.beacon.heirs(SHARD), None);
     let before = walk.beacon.record().clone();
     turn(&mut walk, 8);
 
@@ -176,7 +177,9 @@ fn a_lost_shard_gets_another_committee_where_it_was_last_heard() {
     // What the committee before says now never happened.
     let late = walk.refuse(anchor(certificate(&sitting, 7, NONE, 0)));
     std::assert_matches!(late, BeaconError::WrongTerm { .. });
+    assert_eq!(walk.beacon.heirs(SHARD), Some(&begun));
     walk.take(anchor(certificate(&begun, 7, NONE, 0)));
+    assert_eq!(walk.beacon.heirs(SHARD), None);
 }
 
 #[test]
@@ -203,6 +206,8 @@ fn what_is_void_stays_void_when_the_next_committee_is_lost_too() {
         turn(&mut walk, epoch);
     }
     assert!(walk.beacon.stopped(SHARD).is_some());
+    let heirs = walk.beacon.heirs(SHARD).unwrap();
+    assert_eq!(heirs.members(), founders.members());
     let void = walk.refuse(anchor(naming(&sitting, 9, first_record())));
     std::assert_matches!(void, BeaconError::WrongTerm { .. });
     walk.take(anchor(last.clone()));

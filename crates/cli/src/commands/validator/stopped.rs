@@ -64,7 +64,7 @@ impl StoppedShard {
             let least = self.anchored_height.max(used).unwrap_or(0);
             return format!(
                 "start a validator that still has its state, certified up to height {least} at least (`quorate status`); nobody has \
-                 shown where it goes on. If such ones run, `quorate doctor` says whether they reach the beacon. If one says that it has the state and no seat, list it under `peers` of one new member"
+                 shown where it goes on. If such ones run, `quorate doctor` says whether they reach the beacon. If one says that it has the state and no seat, list it under `peers` of one heir"
             );
         };
         if let Some(used) = used.filter(|used| *used > shown) {
@@ -90,12 +90,51 @@ impl StoppedShard {
     }
 }
 
+/// The committee that the record names for a lost shard, and that the beacon has heard nothing of.
+#[derive(Serialize)]
+pub(super) struct Heirs {
+    shard: u32,
+    members: Vec<String>,
+}
+
+impl Heirs {
+    pub(super) fn of(shard: &BeaconShard) -> Option<Self> {
+        (!shard.heirs.is_empty()).then(|| Self {
+            shard: shard.shard,
+            members: shard.heirs.iter().map(hex::encode).collect(),
+        })
+    }
+
+    pub(super) fn text(&self) -> String {
+        let shard = self.shard;
+        let line = |member| format!("heir     {member} of shard {shard}\n");
+        let lines: String = self.members.iter().map(line).collect();
+        format!(
+            "{lines}shard {shard} was lost, and the beacon has no certificate of its heirs yet. If that lasts, see that they run, \
+             and list a survivor under `peers` of one of them\n"
+        )
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn heirs_that_have_their_key_are_not_told_to_make_one() {
+    fn heirs_are_named_though_their_shard_is_not_stopped() {
+        let mut shard = BeaconShard {
+            shard: 2,
+            drawn: vec![vec![1].into()],
+            ..BeaconShard::default()
+        };
+        assert!(Heirs::of(&shard).is_none());
+        shard.heirs = vec![vec![0xab].into()];
+        let text = Heirs::of(&shard).unwrap().text();
+        assert!(text.starts_with("heir     ab of shard 2\nshard 2 was lost"));
+    }
+
+    #[test]
+    fn those_who_have_their_key_are_not_told_to_make_one() {
         let shard = BeaconShard {
             ready: true,
             stopped: Some(quorate_rpc::beacon::v1::StoppedShard {
