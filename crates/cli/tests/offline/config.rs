@@ -145,11 +145,7 @@ fn a_newcomer_to_a_network_names_its_shard_and_the_beacon() {
 fn a_share_that_is_to_serve_is_kept(desk: &Desk, config: &Config) {
     let keys = config.data_dir.join("keys");
     std::fs::create_dir_all(keys.join("founding")).unwrap();
-    let identity = desk
-        .run(&["--json", "keys", "show", "eve/identity.json"])
-        .json();
-    std::fs::write(keys.join("owner"), identity["public_key"].as_str().unwrap()).unwrap();
-    for file in std::fs::read_dir(desk.path("net/shard-2/validator-0/key")).unwrap() {
+    for file in std::fs::read_dir(desk.path("net/shard-1/validator-0/key")).unwrap() {
         let file = file.unwrap();
         let name = match file.file_name().into_string().unwrap() {
             name if name == "share.json" => "share-0.json".to_owned(),
@@ -158,18 +154,26 @@ fn a_share_that_is_to_serve_is_kept(desk: &Desk, config: &Config) {
         };
         std::fs::copy(file.path(), keys.join("founding").join(name)).unwrap();
     }
-    let doctor = || desk.run(&["doctor", "--config", "eve/validator.toml"]).out;
-    let said = doctor();
-    assert!(
-        said.contains("takes its seat") && !said.contains("erase it"),
-        "{said}"
-    );
+    let doctor = |identity_keystore: &str| {
+        let identity = desk
+            .run(&["--json", "keys", "show", identity_keystore])
+            .json();
+        std::fs::write(keys.join("owner"), identity["public_key"].as_str().unwrap()).unwrap();
+        let heir = Config {
+            identity_keystore: desk.path(identity_keystore),
+            ..config.clone()
+        };
+        std::fs::write(desk.path("eve/heir.toml"), heir.to_toml()).unwrap();
+        desk.run(&["doctor", "--config", "eve/heir.toml"]).out
+    };
+    let said = doctor("net/shard-2/validator-0/identity.json");
+    assert!(said.contains("knows: keep it"), "a first member: {said}");
+    let said = doctor("eve/identity.json");
+    assert!(said.contains("takes its seat"), "{said}");
+    assert!(!said.contains("erase it"), "{said}");
     std::fs::write(keys.join("founding/share-0.json.started"), "").unwrap();
-    let said = doctor();
-    assert!(
-        said.contains("if that share has served, erase it"),
-        "{said}"
-    );
+    let said = doctor("eve/identity.json");
+    assert!(said.contains("if that share has served, erase"), "{said}");
 }
 
 fn slips_are_warned_of(desk: &Desk, mut config: Config) {

@@ -40,6 +40,7 @@ pub(super) const GOES_ON: &str =
 /// What is said from the record on, until the committee that it names has begun.
 const HEIR: &str = "the beacon's record names this validator for the lost shard, and it waits for a peer with the shard's state. If that \
                     lasts, list a survivor under `peers`";
+const NO_HEIR: &str = "this shard is lost, and the beacon's record names others, who have not begun: `quorate validator list` has these heirs";
 
 /// Somebody who may come to sit in a lost shard.
 pub(crate) struct Founder {
@@ -121,17 +122,23 @@ impl Founder {
             Some(seats) => Some(self.apply(beacon, &seats, told.height).await?),
             None => None,
         };
-        // It may be drawn again meanwhile, for a committee that is named only if this one is given up.
-        let is_heir = self.kept.has_shares() && self.is_heir(beacon).await;
-        Ok(if is_heir { Some(HEIR) } else { story })
+        if !self.kept.has_shares() {
+            return Ok(story);
+        }
+        // Those who are drawn while heirs wait make a key too, which counts only if the heirs are given up.
+        Ok(match self.is_heir(beacon).await {
+            Some(true) => Some(HEIR),
+            Some(false) => story.and(Some(NO_HEIR)),
+            None => story,
+        })
     }
 
-    /// By one validator's word, which is good enough for what people are told.
-    async fn is_heir(&self, beacon: &Remote) -> bool {
+    /// None while there are no heirs. By one validator's word, which is good enough for what people are told.
+    async fn is_heir(&self, beacon: &Remote) -> Option<bool> {
         let own = self.identity.public();
-        let shards = beacon.beacon().await.unwrap_or_default().shards;
-        let shard = shards.iter().find(|it| it.shard == self.shard.0);
-        shard.is_some_and(|shard| shard.heirs.iter().any(|heir| heir[..] == own.0))
+        let mut shards = beacon.beacon().await.ok()?.shards.into_iter();
+        let heirs = shards.find(|it| it.shard == self.shard.0)?.heirs;
+        (!heirs.is_empty()).then(|| heirs.iter().any(|heir| heir[..] == own.0))
     }
 
     /// Takes the next step towards a vacant seat.

@@ -222,6 +222,19 @@ impl Stores {
                 );
                 return Some(Finding::fail("share", says));
             }
+            None if share::is_to_serve(config) => {
+                let says = format!(
+                    "{} is not for the committee of epoch {}, the newest that this data directory knows: keep it. The validator has \
+                     made it for another one, of which it learns with --stand-by",
+                    config.share_keystore.display(),
+                    committee.epoch()
+                );
+                // An empty store knows the first committee, however long ago that sat.
+                return Some(match committee.epoch() > genesis.epoch {
+                    true => Finding::fail("share", says),
+                    false => Finding::warn("share", says),
+                });
+            }
             None => "of no member of this committee".to_owned(),
         };
         let folder = config.identity_keystore.parent().unwrap_or(Path::new(""));

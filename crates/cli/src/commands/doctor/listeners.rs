@@ -78,11 +78,7 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         );
         found.push(Finding::fail("data", says));
     }
-    let (does, patience) = if runs {
-        (ErrorReason::Joining, HANGS_AFTER)
-    } else {
-        (ErrorReason::StandingBy, PATIENCE)
-    };
+    let patience = if runs { HANGS_AFTER } else { PATIENCE };
     let status = match (runs || !busy) && taken.iter().any(|(name, _)| *name == "admin") {
         true => tokio::time::timeout(patience, status(config)).await,
         false => Ok(None),
@@ -93,7 +89,15 @@ pub(super) async fn look(config: &Config, known: &Known, found: &mut Vec<Finding
         );
         found.push(Finding::fail("listeners", says));
     }
-    let story = match status.ok().flatten() {
+    let status = status.ok().flatten();
+    // A survivor has its store open and listens to peers, as if it ran.
+    let stands_by = |refusal| story(refusal, known, ErrorReason::StandingBy).is_some();
+    let runs = runs && !matches!(&status, Some(Err(refusal)) if stands_by(refusal));
+    let does = match runs {
+        true => ErrorReason::Joining,
+        false => ErrorReason::StandingBy,
+    };
+    let story = match status {
         Some(Ok(status)) if runs && !status.waits_for.is_empty() => {
             let says = format!(
                 "the validator runs, and is not ready: it waits for {}",
