@@ -55,6 +55,8 @@ pub(crate) struct Founder {
     looks: usize,
     /// What people were last told, while the shard is lost.
     told: Option<&'static str>,
+    /// Whether the validator runs with a state, and so waits for none.
+    has_state: bool,
 }
 
 impl Founder {
@@ -94,6 +96,7 @@ impl Founder {
             rules,
             looks: 0,
             told: None,
+            has_state: false,
         }))
     }
 
@@ -127,7 +130,7 @@ impl Founder {
         }
         // Those who are drawn while heirs wait make a key too, which counts only if the heirs are given up.
         Ok(match self.is_heir(beacon).await {
-            Some(true) => Some(HEIR),
+            Some(true) => (!self.has_state).then_some(HEIR),
             Some(false) => story.and(Some(NO_HEIR)),
             None => story,
         })
@@ -256,6 +259,7 @@ fn case_of(found: &Pieces) -> Option<Case> {
 
 /// Looks as long as the node runs. While the shard goes on it costs nothing.
 pub(crate) async fn run(mut founder: Founder, shared: Arc<Shared>, stop: CancellationToken) {
+    founder.has_state = true;
     let looking = async {
         loop {
             tokio::time::sleep(PAUSE).await;

@@ -146,7 +146,8 @@ fn judge(network: &Network, shard: ShardId, endpoint: &str, info: &ServiceInfo) 
 fn stopped(own: ShardId, endpoint: &str, theirs: &[Channel]) -> Option<Finding> {
     theirs.iter().find(|it| it.stopped && it.shard == own.0)?;
     let says = format!(
-        "{endpoint} says that the beacon has stopped this shard: its payments to others wait for so long, after a fork for ever. See `quorate validator list`"
+        "{endpoint} says that the beacon has stopped this shard: its payments to others wait for so long, after a fork for ever. \
+         Keep this data directory, which may have the last copy of its state, and see `quorate validator list`"
     );
     Some(Finding::warn(name(own), says))
 }
