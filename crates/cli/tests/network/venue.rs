@@ -185,7 +185,7 @@ fn what_is_void_is_told_apart(market: &Committee, unheard: &str) {
         ("certificate", unheard, "genesis.json"),
     ] {
         let (_, note) = run(&[kind, "verify", file], genesis, 0);
-        assert!(note.contains("--losses asks"), "{kind}: {note}");
+        assert!(note.contains("--losses` asks"), "{kind}: {note}");
         let (shown, error) = run(&[kind, "verify", file, "--losses"], genesis, 23);
         assert!(error.contains("is void"), "{kind}: {error}");
         let shown: Value = serde_json::from_slice(&shown).unwrap();
