@@ -156,7 +156,7 @@ impl Kept {
         here.any(|(_, key)| key == PublicKey::Share(*wanted))
     }
 
-    /// Whether any is.
+    /// Whether any share is here.
     pub(crate) fn has_shares(&self) -> bool {
         !list(&self.directory, SHARE).is_empty()
     }

@@ -34,7 +34,7 @@ pub use common::v1::ErrorReason;
 /// Most bytes of an answer about one transaction: the end of an insolvent account changes very many balances. Clients of
 /// `SubmitService` have to take so much; for every other call the usual 4 MiB are enough.
 pub const OUTCOME_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Most shards whose heirs `GetBeacon` names: those of all would not fit into that.
+/// Most shards whose heirs `GetBeacon` names: those of all would not fit into the usual 4 MiB.
 pub const HEIRS_SHARDS_MAX: usize = 16;
 
 /// The encoded `FileDescriptorSet` of all of `proto/`, for reflection.

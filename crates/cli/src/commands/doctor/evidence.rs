@@ -9,7 +9,7 @@ use quorate_types::IdentityKey;
 use super::files::Known;
 use super::finding::Finding;
 
-/// Nothing where no sitting member was.
+/// Convictions of those who sit no more are left out.
 pub(super) fn look(config: &Config, known: &Known) -> Vec<Finding> {
     let Some((_, committee)) = &known.chain else {
         return Vec::new();
